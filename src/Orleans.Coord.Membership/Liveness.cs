@@ -4,13 +4,13 @@ namespace Orleans.Coord.Grains.Clustering;
 /// Decides whether another silo is alive, and what may be done if it is not. It does no I/O and reads no clock, so
 /// tests run it in virtual time. Any thread may call it.
 /// <para>
-/// Only a lease proves that a holder has stopped. To end a session sooner is a bet, so it takes two witnesses, and the
-/// accused has a grace in which to answer.
+/// Only a lease proves that a holder has stopped. To end a session sooner, it takes two witnesses whose lifelines had
+/// no proxy in between, and the accused has a grace in which to answer.
 /// </para>
 /// </summary>
 internal sealed class Liveness
 {
-    /// <summary>One is not enough, because its own proxy or firewall may be the broken part.</summary>
+    /// <summary>One is not enough, because its own firewall may be the broken part.</summary>
     public const int Witnesses = 2;
 
     /// <summary>The time that a living silo has to answer its witnesses.</summary>
@@ -32,11 +32,6 @@ internal sealed class Liveness
     private readonly Dictionary<SiloAddress, (TimeSpan First, TimeSpan Last, bool WasPresent)> _votes = [];
     private volatile HashSet<string>? _present;
     private (TimeSpan At, TimeSpan Probe, TimeSpan? FirstVote)? _outage;
-    private volatile int _endedLifelines;
-    private TimeSpan? _giveUpAt;
-
-    /// <summary>Whether a lifeline of this silo has ended since its last answer.</summary>
-    public bool OwesAnswer => _endedLifelines > 0;
 
     /// <summary>How soon an accused silo's sessions may end, unless it answers; null if they must time out.</summary>
     public static TimeSpan? GraceAfter(int witnesses) => witnesses >= Witnesses ? Grace : null;
@@ -111,38 +106,6 @@ internal sealed class Liveness
             }
 
             return !(isExcused && now - _votes[silo].First < _spared) && !MayBeStale(now);
-        }
-    }
-
-    /// <summary>A lifeline of this silo has ended, so its other end may now be a witness.</summary>
-    public void NoteLifelineEnded(TimeSpan now)
-    {
-        lock (_gate)
-        {
-            _endedLifelines++;
-            _giveUpAt ??= _endedLifelines >= Witnesses ? now + (Grace / 2) : null;
-        }
-    }
-
-    /// <summary>This silo has answered its witnesses.</summary>
-    /// <param name="isInTime">False if they may have been first.</param>
-    public void NoteAnswer(bool isInTime)
-    {
-        lock (_gate)
-        {
-            _endedLifelines = 0;
-            _giveUpAt = isInTime || _giveUpAt is null ? null : TimeSpan.MinValue;
-        }
-    }
-
-    /// <summary>Whether this silo must give up its locks now, before the others take them. Says so once.</summary>
-    public bool MustGiveUp(TimeSpan now)
-    {
-        lock (_gate)
-        {
-            bool isDue = now >= _giveUpAt;
-            _giveUpAt = isDue ? null : _giveUpAt;
-            return isDue;
         }
     }
 

@@ -17,8 +17,8 @@ public sealed class LivenessFaultTests
         ["Freeze"] = new(),
         ["Cut"] = new() { Runs = true },
         ["Broken proxy for Orleans' port"] =
-            new() { Witnesses = 2, PortRefuses = true, Runs = true, IsHeard = true, KeepsSessions = true },
-        ["Broken proxy for all ports"] = new() { Witnesses = 2, PortRefuses = true, Runs = true },
+            new() { PortRefuses = true, Runs = true, IsHeard = true, KeepsSessions = true },
+        ["Broken proxy for all ports"] = new() { PortRefuses = true, Runs = true },
         ["Blocked thread pool"] = new() { IsHeard = true },
         ["Lost quorum"] = new() { Runs = true, OutageEnds = TimeSpan.FromSeconds(30) },
     };
@@ -43,7 +43,7 @@ public sealed class LivenessFaultTests
     /// <summary>What happens to the first member at time zero.</summary>
     private sealed record Fault
     {
-        /// <summary>How many of its lifelines close in good order.</summary>
+        /// <summary>How many of its lifelines close in good order. Behind a proxy it has none.</summary>
         public int Witnesses { get; init; }
 
         public bool PortRefuses { get; init; }
@@ -73,7 +73,6 @@ public sealed class LivenessFaultTests
             [.. Enumerable.Range(0, Members + furtherSilos).Select(_ => new Liveness())];
         private readonly HashSet<int> _votes = [];
         private TimeSpan? _verdictAt;
-        private TimeSpan? _gaveUpAt;
         private TimeSpan? _sessionsEndedAt;
         private TimeSpan? _deadAt;
         private string? _noticed;
@@ -94,13 +93,12 @@ public sealed class LivenessFaultTests
                     continue;
                 }
 
-                Answer(now);
                 Expire(now);
                 Vote(now);
             }
 
-            // A holder that runs must know before it is overtaken, by its lease or by its lifelines.
-            Assert.True(!fault.Runs || !(_sessionsEndedAt < _sessionTimeout) || _gaveUpAt < _sessionsEndedAt);
+            // A holder that runs must know before it is overtaken, and only its lease tells it.
+            Assert.False(fault.Runs && _sessionsEndedAt < _sessionTimeout);
             string locks = _sessionsEndedAt is null && _deadAt is not null ? "its end" : TextOf(_sessionsEndedAt);
             return $"{_noticed}; {locks}; {TextOf(_deadAt)}";
         }
@@ -124,27 +122,6 @@ public sealed class LivenessFaultTests
                 .Count(one => _silos[one].MayTestify(AddressOf(0), Closed | Port));
             _verdictAt = Liveness.GraceAfter(witnesses);
             _noticed = _verdictAt is null ? null : "two witnesses";
-            foreach (int other in Others.Take(fault.Runs ? fault.Witnesses : 0))
-            {
-                _silos[0].NoteLifelineEnded(TimeSpan.Zero);
-                // The sick silo takes the others for ended too, and they see one lifeline end.
-                _silos[other].NoteLifelineEnded(TimeSpan.Zero);
-                Assert.Null(Liveness.GraceAfter(_silos[0].MayTestify(AddressOf(other), Closed | Port) ? 1 : 0));
-                Assert.False(_silos[0].MayDeclareDead(AddressOf(other), Closed | Port));
-                Assert.False(_silos[other].MustGiveUp(TimeSpan.MaxValue));
-            }
-        }
-
-        private void Answer(TimeSpan now)
-        {
-            if (fault is { Runs: true, IsHeard: true } && _silos[0].OwesAnswer)
-            {
-                _silos[0].NoteAnswer(isInTime: now < _verdictAt);
-                _verdictAt = now < _verdictAt ? null : _verdictAt;
-            }
-
-            _gaveUpAt ??= _silos[0].MustGiveUp(now) ? now : null;
-            Assert.False(fault.KeepsSessions && _gaveUpAt is not null);
         }
 
         private void Expire(TimeSpan now)

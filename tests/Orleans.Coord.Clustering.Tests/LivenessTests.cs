@@ -72,28 +72,6 @@ public sealed class LivenessTests
         Assert.True(MayVoteAfter(2, Signs.None));
     }
 
-    [Theory]
-    [InlineData(1, null, false)]
-    [InlineData(1, false, false)]
-    [InlineData(2, true, false)]
-    [InlineData(2, false, true)]
-    [InlineData(3, null, true)]
-    public void A_silo_gives_up_once_if_two_lifelines_end_and_no_answer_is_in_time(int ends, bool? answer, bool does)
-    {
-        for (int end = 0; end < ends; end++)
-        {
-            _liveness.NoteLifelineEnded(_now);
-        }
-
-        Assert.False(_liveness.MustGiveUp(_now));
-        if (answer is { } isInTime)
-        {
-            _liveness.NoteAnswer(isInTime);
-        }
-
-        Assert.Equal([does, false], [_liveness.MustGiveUp(Liveness.Grace / 2), _liveness.MustGiveUp(Liveness.Grace)]);
-    }
-
     private bool MayVoteAfter(int seconds, Signs signs = Signs.None) =>
         _liveness.MayVote(_other, signs, _now += TimeSpan.FromSeconds(seconds), out _);
 }

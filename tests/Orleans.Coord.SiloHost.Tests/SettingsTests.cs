@@ -23,7 +23,6 @@ public sealed partial class SettingsTests
         { "NamespaceMemoryBytes", "1073741824" },
         { "NamespacePortOffset", "10" },
         { "HealAfterMs", "60000" },
-        { "QuickHandOver", "false" },
         { "Members", "1=127.0.0.1:2888" },
         { "EnsembleName", "mine" },
     };

@@ -64,12 +64,12 @@ def test_planted_bugs():
 
 
 def test_witnesses():
-    """with two witnesses, the accused knows first if it reaches the group or sees its lifelines end"""
+    """two witnesses end no living silo's sessions, whichever proxy or firewall breaks"""
     return holds(model=WITNESSES)
 
 
 def test_deaf_accused():
-    """an accused that does neither is what the manual warns of"""
+    """a silo that is cut off behind a proxy which keeps source ports is what the manual warns of"""
     assert not search("-DDEAF", model=WITNESSES)[0]
 
 

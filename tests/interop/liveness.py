@@ -5,6 +5,7 @@ The silos are those of `holders.py`, each on a machine of `own_cluster.py`. `--h
 """
 
 import os
+import signal
 import subprocess
 import sys
 import time
@@ -107,48 +108,56 @@ def holder_loses_its_proxy(ports, order=None):
         else:
             cluster.works_on(0, broken)
         cluster.require_running({1, 2})
+        assert not cluster.count(ENDED), cluster.tails()
 
 
-def test_accused_answers():
-    """a holder whose proxy for Orleans' port crashes answers its witnesses, and keeps its lock"""
+def test_holders_proxy():
+    """a holder whose proxy for Orleans' port crashes keeps its lock"""
     holder_loses_its_proxy([SILO_PORT])
 
 
-def test_accused_saw_nothing():
-    """the same if the proxy closes only the witnesses' side"""
-    holder_loses_its_proxy([SILO_PORT], "remote")
-
-
-def test_accused_is_cut_off():
+def test_holder_is_cut_off():
     """a holder whose proxy for all ports crashes knows of its loss before the next one begins"""
     holder_loses_its_proxy([SILO_PORT, MEMBER_PORT])
 
 
-def test_accused_is_drained():
+def test_holder_saw_nothing():
+    """the same if that proxy closes only the other silos' side"""
+    holder_loses_its_proxy([SILO_PORT, MEMBER_PORT], "remote")
+
+
+def test_holder_is_drained():
     """the same if that proxy drains"""
     holder_loses_its_proxy([SILO_PORT, MEMBER_PORT], "drain")
 
 
-def kill_without_hand_over(*environment):
-    with Cluster(*environment) as cluster:
+def test_own_tls():
+    """if the application's own TLS keeps lifelines out, each silo says so once, and a singleton moves by time-out"""
+    with Cluster("OwnTls=true") as cluster:
         holder = singleton_on(cluster, MEMBERS, silos=3)
-        if "OwnTls=true" in environment:
-            suite.eventually(lambda: cluster.count(NO_LIFELINE) >= len(MEMBERS), "each silo to warn")
-            assert cluster.count(NO_LIFELINE) == len(MEMBERS)
+        suite.eventually(lambda: cluster.count(NO_LIFELINE) >= len(MEMBERS), "each silo to warn")
+        assert cluster.count(NO_LIFELINE) == len(MEMBERS)
         killed = cluster.silos[holder].kill()
         seconds = cluster.next_to("held", "singleton", killed)[1].time - killed
         assert not cluster.count(ENDED), cluster.tails()
         return f"{seconds:.1f} s"
 
 
-def test_setting():
-    """with QuickHandOver=false, a killed silo's singleton moves after the time-out"""
-    return kill_without_hand_over("Settings__QuickHandOver=false")
-
-
-def test_own_tls():
-    """the same if the application's own TLS keeps lifelines out, and each silo says so once"""
-    return kill_without_hand_over("OwnTls=true")
+def test_two_watchers_killed():
+    """members keep their locks if two further silos are killed together while the group is slow to commit"""
+    with Cluster() as cluster:
+        # In the order of the addresses, the further silos come next after this member, and so both watch it.
+        singleton_on(cluster, {2}, silos=5)
+        cluster.works_on(2, time.monotonic())
+        others = [cluster.silos[number].process for number in (0, 1)]
+        for member in others:
+            member.send_signal(signal.SIGSTOP)
+        killed = min(cluster.silos[number].kill() for number in (3, 4))
+        time.sleep(1)
+        for member in others:
+            member.send_signal(signal.SIGCONT)
+        cluster.works_on(2, killed)
+        cluster.require_running(MEMBERS)
 
 
 def test_blocked_pool():

@@ -1,11 +1,12 @@
 /*
  * The quick hand-over: lifelines, witnesses and the answer of the accused. tests/interop/lease_model.py checks it.
  *
- * The promises: a witness's broken proxy costs the accused nothing, however slow it is. If its own proxy breaks, it no
- * longer relies on its sessions when they end, provided that it reaches the group or sees its lifelines end. The log is
- * taken for granted: of two deletions of the docket, one succeeds. Time passes in ticks, and every timer counts down.
+ * The promise: the witnesses never end the sessions of a silo that lives, although one witness's firewall closes its
+ * lifelines, or a proxy closes all of them, or all of them close and the silo still reaches the group. The log is taken
+ * for granted: of two deletions of the docket, one succeeds. Time passes in ticks, and every timer counts down.
  *
- * -DDEAF adds an accused that does neither, which breaks the promise. -DBUG=n plants a bug.
+ * -DDEAF adds a silo that is cut off behind a proxy which keeps each source address and port. That breaks the promise.
+ * -DBUG=n plants a bug.
  */
 #define GRACE 4
 #define WATCHERS 3
@@ -16,16 +17,16 @@
 #define ONE_WITNESS 1           /* one witness is enough */
 #define DOCKET_TWICE 2          /* a new lifeline names a docket that its watcher may have written */
 #define NO_GRACE 3              /* the second witness does not wait */
-#define WHOLE_GRACE 4           /* the accused relies on its sessions for the whole grace */
+#define ANY_SOURCE 4            /* a watcher takes a lifeline that comes through a proxy */
 #define IGNORE_ANSWER 5         /* the witnesses end the sessions although the docket is gone */
-#define NO_WATCH 6              /* the accused answers only if it sees a lifeline end */
+#define NO_WATCH 6              /* the accused does not watch its docket */
 
 #define OFF 255
 #define NEEDED (BUG == ONE_WITNESS -> 1 : 2)
 #define countDown(timer) timer = (timer > 0 && timer != OFF -> timer - 1 : timer)
 
-/* What is broken: the process, the proxy of watcher 0, or the accused's own proxy in one of three ways. */
-mtype = { killed, witness, reaches, sees, deaf };
+/* What is broken: the process, the firewall of watcher 0, the accused's proxy, or something that hides as well. */
+mtype = { killed, witness, proxy, reaches, deaf };
 mtype fault;
 
 /* The group. */
@@ -34,40 +35,29 @@ bool docket = true;
 byte version;
 
 /* The watchers. Only the present docket counts, because an older one cannot be written. */
-bool open[WATCHERS] = true, hasDocket[WATCHERS] = true, testifies[WATCHERS];
+bool open[WATCHERS] = true, hasDocket[WATCHERS], testifies[WATCHERS];
 byte verdict = OFF;
 
-/* The accused. It sees the end of a lifeline when `notice` is 0, and must have answered when `answerDue` is. */
-bool relies = true;
-bool held[WATCHERS] = true, named[WATCHERS] = true;
-byte notice[WATCHERS] = OFF;
-byte ends;
-byte giveUp = OFF, answerDue = OFF;
-bool replied = true;
+/* The accused. It has given the present docket to the watchers in `named`, and has answered when `answerDue` is 0. */
+bool named[WATCHERS];
+byte answerDue = OFF;
 
 byte i;
 
 proctype lifeline(byte w) {
 end:
     do
-    /* It closes in good order at the watcher, and the port refuses. */
     :: d_step {
-        open[w] && (fault != witness || w == 0) ->
-        open[w] = false; testifies[w] = testifies[w] || hasDocket[w]; hasDocket[w] = false;
-        notice[w] = (fault == sees -> GRACE / 4 : OFF)
-    }
-    :: d_step {
-        held[w] && !open[w] && fault != killed && fault != deaf ->
-        ends = ends + named[w];
-        giveUp = (named[w] && ends == 2 -> (BUG == WHOLE_GRACE -> GRACE : GRACE / 2) : giveUp);
-        held[w] = false; named[w] = false; notice[w] = OFF
+        open[w] && docket && (!named[w] || BUG == DOCKET_TWICE) && (fault != proxy || BUG == ANY_SOURCE) ->
+        named[w] = true; hasDocket[w] = true
     }
 
-    /* The accused dials again, and names its docket unless it owes an answer. */
-    :: d_step { !held[w] -> held[w] = true; open[w] = true }
+    /* It closes in good order at the watcher, and the port refuses. Then the accused dials again. */
     :: d_step {
-        held[w] && docket && (ends == 0 || (BUG == DOCKET_TWICE && ends < 2)) -> named[w] = true; hasDocket[w] = open[w]
+        open[w] && (fault != witness || w == 0) ->
+        open[w] = false; testifies[w] = testifies[w] || hasDocket[w]; hasDocket[w] = false
     }
+    :: d_step { !open[w] && fault != killed -> open[w] = true }
 
     /* The witness writes the docket. The accused has a watch on it. */
     :: d_step {
@@ -82,10 +72,10 @@ end:
 init {
     atomic {
         if
-        :: fault = killed; relies = false
+        :: fault = killed
         :: fault = witness
+        :: fault = proxy
         :: fault = reaches
-        :: fault = sees
 #ifdef DEAF
         :: fault = deaf
 #endif
@@ -94,25 +84,19 @@ init {
     }
 end:
     do
-    :: d_step {
-        giveUp != 0 && answerDue != 0 && notice[0] != 0 && notice[1] != 0 && notice[2] != 0 ->
-        countDown(verdict); countDown(giveUp); countDown(answerDue);
-        countDown(notice[0]); countDown(notice[1]); countDown(notice[2])
-    }
-    :: d_step { giveUp == 0 -> giveUp = OFF; relies = false; assert(fault != witness || BUG == DOCKET_TWICE) }
+    :: d_step { answerDue != 0 -> countDown(verdict); countDown(answerDue) }
 
     /* The verdict. */
-    :: d_step { verdict == 0 && !ended -> ended = true; assert(!relies && fault != witness) }
+    :: d_step { verdict == 0 && !ended -> ended = true; assert(fault == killed) }
 
-    /* The answer: its commit, its reply, and the next docket. Each may take any time, unless one is due. */
+    /* The answer, and the next docket. Each may take any time, unless one is due. */
     :: d_step {
-        docket && !ended && (ends > 0 || version > 0) && fault != killed && fault != deaf ->
-        docket = false; replied = false; version = 0; answerDue = OFF;
+        docket && !ended && (fault == witness || fault == reaches) ->
+        docket = false; version = 0; answerDue = OFF;
         verdict = (BUG == IGNORE_ANSWER -> verdict : OFF);
-        for (i : 0 .. WATCHERS - 1) { hasDocket[i] = false; testifies[i] = false }
+        for (i : 0 .. WATCHERS - 1) { hasDocket[i] = false; testifies[i] = false; named[i] = false }
         i = 0
     }
-    :: d_step { !replied -> replied = true; ends = 0; giveUp = OFF }
-    :: d_step { !docket && replied -> docket = true }
+    :: d_step { !docket -> docket = true }
     od
 }

@@ -29,12 +29,6 @@ internal sealed partial record CoordSettings
         + "instead of waiting for `coord member replace`. `UseCoordCluster` and the Helm chart turn it on")]
     public bool ReplaceLostMember { get; init; }
 
-    [Setting(
-        "With `Cluster`: if two other silos see this one's process end, they end its sessions within a second. If "
-        + "false, its locks move only after their time-outs",
-        Host = Hosts.Orleans)]
-    public bool QuickHandOver { get; init; } = true;
-
     [Setting("The id of this silo in its ensemble", Min = 1, Max = 255, ZooKeeper = "myid")]
     public int ReplicaId { get; init; } = 1;
 

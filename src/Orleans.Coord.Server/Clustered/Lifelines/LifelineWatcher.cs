@@ -34,27 +34,28 @@ internal static partial class LifelineWatcher
         {
             await next(connection);
         }
-        else if (await HoldAsync(connection.Transport) is [string silo, string docket, .. string[] sessions])
+        else if (await HoldAsync(connection) is [string silo, string docket, .. string[] sessions])
         {
-            // If this fails, the sessions time out. So do those of a silo of 0.3.0: it could not answer.
+            // If this fails, the sessions time out.
             TestifyAsync(SiloAddress.FromParsableString(silo), docket, sessions, port.ApplicationServices).Ignore();
         }
     });
 
     // Returns the fields of the last line if the other side closes in good order, and none otherwise.
-    private static async Task<string[]> HoldAsync(IDuplexPipe lifeline)
+    private static async Task<string[]> HoldAsync(ConnectionContext lifeline)
     {
         try
         {
-            await lifeline.Output.WriteAsync(Lifelines.Greeting.ToArray());
-            using var lines = new StreamReader(lifeline.Input.AsStream(leaveOpen: true));
+            using var lines = new StreamReader(lifeline.Transport.Input.AsStream(leaveOpen: true));
+            bool isDirect = await lines.ReadLineAsync() == Lifelines.SourceOf(lifeline.RemoteEndPoint);
+            await lifeline.Transport.Output.WriteAsync((isDirect ? Lifelines.Direct : Lifelines.Indirect).ToArray());
             string last = "";
             while (await lines.ReadLineAsync() is { } line)
             {
                 last = line;
             }
 
-            return last.Split(',');
+            return isDirect ? last.Split(',') : [];
         }
         catch (Exception e) when (e is IOException or SocketException or OperationCanceledException
             or ObjectDisposedException)

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -20,14 +19,18 @@ namespace Orleans.Coord.Server.Clustered;
 /// neither, and a firewall drops or resets. Orleans' own connections cannot serve, because they end with a reset.
 /// </para>
 /// <para>
-/// A proxy that ends looks like a process that ends, so this silo must be able to answer. It keeps a znode, its
-/// <i>docket</i>, which each witness writes once. The witnesses delete it after the grace, and this silo as soon as it
-/// learns of one. The log decides who was first. Each line on a lifeline has the address, the docket and the sessions.
+/// A proxy that ends looks like a process that ends. So a lifeline's first line has its source address and port, and
+/// the watcher takes it only if it sees the same. Behind a proxy or NAT, a killed silo's sessions time out.
+/// </para>
+/// <para>
+/// This silo keeps a znode, its <i>docket</i>, which each witness writes once. The witnesses delete the docket after
+/// the grace, and this silo deletes it as soon as it sees a witness write. The log decides who was first. Each further
+/// line on a lifeline has this silo's address, the docket and the sessions.
 /// </para>
 /// </summary>
 internal sealed partial class Lifelines(
-    bool isOn, PeerCertificates certificates, CoordDataSource source, OwnSessions sessions, Liveness liveness,
-    ILocalSiloDetails self, IClusterMembershipService membership, ILoggerFactory loggers)
+    PeerCertificates certificates, CoordDataSource source, OwnSessions sessions, ILocalSiloDetails self,
+    IClusterMembershipService membership, ILoggerFactory loggers)
     : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
     // To the next few silos in the order of their addresses, so a large cluster has few lifelines.
@@ -38,19 +41,30 @@ internal sealed partial class Lifelines(
     private static readonly TimeSpan _dialTimeout = TimeSpan.FromSeconds(10);
 
     private readonly CancellationTokenSource _stop = new();
-    private volatile CancellationTokenSource _lifelineEnded = new();
+    private volatile CancellationTokenSource _docketSpent = new();
     private TaskCompletionSource _lineChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile string? _docket;
     private int _failures;
 
-    /// <summary>The first bytes in both directions. As the length of Orleans' preamble they are too large.</summary>
+    /// <summary>The first bytes of a lifeline. As the length of Orleans' preamble they are too large.</summary>
     public static ReadOnlySpan<byte> Greeting => "life"u8;
+
+    /// <summary>The watcher's answer if it sees the source that the lifeline names.</summary>
+    public static ReadOnlySpan<byte> Direct => "same"u8;
+
+    /// <summary>The watcher's answer if it sees another source.</summary>
+    public static ReadOnlySpan<byte> Indirect => "diff"u8;
 
     /// <summary>A session that may end others.</summary>
     public CoordClient Client => source.Current.UsingReserve(ReserveLevel.Cluster);
 
     /// <summary>The parent of the dockets.</summary>
     public string Folder => $"/orleans/{self.ClusterId}/lifelines";
+
+    /// <summary>A connection's source, in the same spelling for an IPv4 and a dual-mode socket.</summary>
+    public static string SourceOf(EndPoint? end) => end is IPEndPoint { Address: var address, Port: var port }
+        ? $"{Convert.ToHexString(address.MapToIPv6().GetAddressBytes())} {port}"
+        : "";
 
     public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(Lifelines),
@@ -59,7 +73,7 @@ internal sealed partial class Lifelines(
         _ =>
         {
             sessions.Changed += ChangeLine;
-            (isOn ? Task.Run(RunAsync, CancellationToken.None) : Task.CompletedTask).Ignore();
+            Task.Run(RunAsync, CancellationToken.None).Ignore();
             return Task.CompletedTask;
         },
         async limit =>
@@ -101,24 +115,27 @@ internal sealed partial class Lifelines(
         }
     }
 
-    // Replaces the docket whenever a witness has written it, or a lifeline has ended.
+    // Replaces the docket whenever a witness has written it, or may have.
     private async Task AnswerAsync()
     {
         while (!_stop.IsCancellationRequested)
         {
-            CancellationToken ended = (_lifelineEnded = new()).Token;
+            CancellationToken spent = (_docketSpent = new()).Token;
             try
             {
                 CoordClient client = Client;
-                liveness.NoteAnswer(_docket is null || (await client.TryDeleteAsync($"{Folder}/{_docket}")).Succeeded);
-                _docket = null;
-                GiveUpIfDue(Stopwatch.GetElapsedTime(0));
+                if (_docket is not null)
+                {
+                    await client.TryDeleteAsync($"{Folder}/{_docket}");
+                    _docket = null;
+                }
+
                 await client.EnsurePathAsync(Folder, cancellationToken: CancellationToken.None);
                 string path = (await client.CreateAsync(
                     $"{Folder}/{self.SiloAddress.ToParsableString()}-", mode: CreateMode.EphemeralSequential)).Path;
                 _docket = path[(Folder.Length + 1)..];
                 ChangeLine();
-                await foreach (ZnodeData? docket in client.WatchDataAsync(path, ended))
+                await foreach (ZnodeData? docket in client.WatchDataAsync(path, spent))
                 {
                     if (docket is not { Stat.Version: 0 })
                     {
@@ -128,30 +145,14 @@ internal sealed partial class Lifelines(
             }
             catch (Exception e) when (e is CoordException or OperationCanceledException or ObjectDisposedException)
             {
-                await Task.Delay(_redial, ended).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(_redial, spent).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
-        }
-    }
-
-    private async Task NoteEndAsync()
-    {
-        TimeSpan now = Stopwatch.GetElapsedTime(0);
-        liveness.NoteLifelineEnded(now);
-        _lifelineEnded.CancelAsync().Ignore();
-        await Task.Delay(Liveness.Grace / 2, _stop.Token);
-        GiveUpIfDue(now + (Liveness.Grace / 2));
-    }
-
-    private void GiveUpIfDue(TimeSpan now)
-    {
-        if (liveness.MustGiveUp(now))
-        {
-            sessions.GiveUpLocks();
         }
     }
 
     private async Task KeepAsync(SiloAddress watcher)
     {
+        string? named = null;
         for (TimeSpan pause = _redial; IsActive(watcher); await Task.Delay(pause, _stop.Token))
         {
             using var socket = new Socket(watcher.Endpoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
@@ -159,7 +160,8 @@ internal sealed partial class Lifelines(
             {
                 await using SslStream stream = await DialAsync(socket, watcher.Endpoint);
                 pause = _redial;
-                await HoldAsync(stream, watcher).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await HoldAsync(stream, named, docket => named = docket)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 // With a reset, because only the end of this process may close a lifeline in good order.
                 socket.LingerState = new LingerOption(enable: true, seconds: 0);
             }
@@ -198,45 +200,43 @@ internal sealed partial class Lifelines(
         };
         now.Apply(handshake);
         await stream.AuthenticateAsClientAsync(handshake, limit.Token);
-        byte[] answer = new byte[Greeting.Length];
-        await stream.WriteAsync(Greeting.ToArray(), limit.Token);
+        byte[] hello = [.. Greeting, .. Encoding.ASCII.GetBytes($"{SourceOf(socket.LocalEndPoint)}\n")];
+        byte[] answer = new byte[Direct.Length];
+        await stream.WriteAsync(hello, limit.Token);
         await stream.ReadExactlyAsync(answer, limit.Token);
-        return Greeting.SequenceEqual(answer) ? stream : throw new IOException("It does not know lifelines.");
+        return Direct.SequenceEqual(answer) ? stream : throw new IOException(
+            Indirect.SequenceEqual(answer) ? "A proxy or NAT is between them." : "It does not take lifelines.");
     }
 
-    private async Task HoldAsync(SslStream stream, SiloAddress watcher)
+    // The end of a lifeline is no sign that this silo is accused: usually its watcher has ended. But the watcher may
+    // have written the docket that it had, and with the same docket again it would count as two witnesses.
+    private async Task HoldAsync(SslStream stream, string? namedBefore, Action<string> names)
     {
         Task closed = stream.ReadAsync(new byte[1], _stop.Token).AsTask();
         closed.Ignore();
-        bool hasNamed = false;
-        try
+        while (!closed.IsCompleted)
         {
-            while (!closed.IsCompleted)
+            Task changed = Volatile.Read(ref _lineChanged).Task;
+            string? docket = _docket;
+            if (docket is not null && docket == namedBefore)
             {
-                Task changed = Volatile.Read(ref _lineChanged).Task;
-                // No silo may get a docket twice, or it would count as two witnesses.
-                if (!liveness.OwesAnswer && _docket is { } docket)
-                {
-                    // Without spaces, so that a silo of 0.3.0 ignores the line. It would act as the only witness.
-                    string ids = string.Concat(sessions.Ids.Select(static id => $",{id:x}"));
-                    hasNamed = true;
-                    await stream.WriteAsync(
-                        Encoding.ASCII.GetBytes($"{self.SiloAddress.ToParsableString()},{docket}{ids}\n"), _stop.Token);
-                }
-
-                await Task.WhenAny(closed, changed);
+                _docketSpent.CancelAsync().Ignore();
             }
-        }
-        finally
-        {
-            // A watcher that has begun to stop is no witness.
-            (hasNamed && IsActive(watcher) ? NoteEndAsync() : Task.CompletedTask).Ignore();
+            else if (docket is not null)
+            {
+                names(docket);
+                string ids = string.Concat(sessions.Ids.Select(static id => $",{id:x}"));
+                await stream.WriteAsync(
+                    Encoding.ASCII.GetBytes($"{self.SiloAddress.ToParsableString()},{docket}{ids}\n"), _stop.Token);
+            }
+
+            await Task.WhenAny(closed, changed);
         }
     }
 
     [LoggerMessage(1182, LogLevel.Warning,
         "This silo cannot keep a lifeline to the silo at {Silo}: {Reason} If this process is killed, its singletons, "
-        + "jobs and locks may move only after their time-outs. That is normal beside a silo of 0.2.0. If the "
-        + "application calls UseTls, remove that call, because the cluster's key protects Orleans' ports")]
+        + "jobs and locks may move only after their time-outs. If the application calls UseTls, remove that "
+        + "call, because the cluster's key protects Orleans' ports")]
     private static partial void LogNoLifeline(ILogger logger, IPEndPoint silo, string reason);
 }

@@ -19,17 +19,4 @@ internal sealed class OwnSessions : ISessionOwner
         _ = session.Settled.ContinueWith(_ => _sessions.TryRemove(session, out bool _), TaskScheduler.Default);
         Changed?.Invoke();
     }
-
-    /// <summary>
-    /// Ends the application's sessions, which run over grains. The cluster's own hold no locks, and one of them shows
-    /// that this silo is alive.
-    /// </summary>
-    public void GiveUpLocks()
-    {
-        foreach (Session session in _sessions.Keys.Where(static one => one.Options.GrainCallback is not null))
-        {
-            session.Expire(
-                "two other silos may take this one for ended, and it could not answer them in time", isUnclosed: true);
-        }
-    }
 }

@@ -50,7 +50,7 @@ internal sealed partial class RootGroupClustering(
         });
         var tls = new OrleansTls(ports.Certificates);
         silo.Configure<SiloConnectionOptions>(tls.ProtectSilos).Configure<SiloConnectionOptions>(tls.ProtectGateway);
-        AddLifelines(silo, settings.QuickHandOver);
+        AddLifelines(silo);
     }
 
     /// <summary>
@@ -97,7 +97,7 @@ internal sealed partial class RootGroupClustering(
     }
 
     // After TLS, so that only holders of the key can end sessions.
-    private void AddLifelines(ISiloBuilder silo, bool isOn)
+    private void AddLifelines(ISiloBuilder silo)
     {
         OwnSessions sessions = _sessions = new();
         silo.Configure<SiloConnectionOptions>(
@@ -108,7 +108,7 @@ internal sealed partial class RootGroupClustering(
             var options = new CoordClientOptions();
             Configure(options, Permissions.Read);
             return ActivatorUtilities.CreateInstance<Lifelines>(
-                provider, isOn, ports.Certificates, new CoordDataSource(options), sessions);
+                provider, ports.Certificates, new CoordDataSource(options), sessions);
         });
         silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
             static provider => provider.GetRequiredService<Lifelines>());

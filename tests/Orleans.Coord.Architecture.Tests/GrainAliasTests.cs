@@ -1,5 +1,4 @@
 using System.Reflection;
-using Orleans.Coord.Grains;
 
 namespace Orleans.Coord.Architecture.Tests;
 
@@ -15,7 +14,8 @@ public sealed class GrainAliasTests
     {
         string[] released = File.ReadAllLines(Path.Combine(Repository.Root, "tests", "released", "aliases.txt"));
         Assert.NotEmpty(released);
-        Assert.Empty(released.Except(Aliases(typeof(IZnodeGrain).Assembly)));
+        string[] projects = ["Grains.Abstractions", "Grains", "Clustering"];
+        Assert.Empty(released.Except(projects.SelectMany(name => Aliases(Assembly.Load("Orleans.Coord." + name)))));
     }
 
     private static IEnumerable<string> Aliases(Assembly assembly)

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
-"""What a release offered is still there, and what it stored opens whole. tests/released has the records.
+"""What a release stored opens whole. tests/released has the records, and removed_ways.py tests more of them.
 
-For a new release, `--record NAME` adds what its program offers to the lists, and saves its data as NAME.tar.gz.
-That takes the sample ClusterDuties too, which must be built.
+For a new release, `--record NAME` saves its data as NAME.tar.gz. That takes the sample ClusterDuties too, which must
+be built.
 """
 
 import base64
@@ -38,22 +38,11 @@ YEAR_MS = 365 * 86_400_000
 NAMESPACE_PORT = 9000
 
 
-def coord(*words, program=("./coord",), check=True):
+def coord(*words, program=("./coord",)):
     done = subprocess.run([*program, *map(str, words)], cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL,
                           capture_output=True, text=True)
-    assert done.returncode == 0 or not check, (words, done.stdout, done.stderr)
+    assert done.returncode == 0, (words, done.stdout, done.stderr)
     return done.stdout
-
-
-def released(kind):
-    lines = set((RELEASED / f"{kind}.txt").read_text().splitlines())
-    assert lines
-    return lines
-
-
-def require(kind, offered):
-    gone = released(kind) - set(offered)
-    assert not gone, f"These {kind} were released, so they must stay: {sorted(gone)}"
 
 
 def fetch(server, route):
@@ -63,39 +52,6 @@ def fetch(server, route):
             return got.status, got.read().decode()
     except urllib.error.HTTPError as refusal:
         return refusal.code, refusal.read().decode()
-
-
-def flags(commands, program=("./coord",)):
-    """Lines `COMMAND --FLAG`, from the help of each command."""
-    for command in commands:
-        text = coord(*command.split(), "--help", program=program, check=False)
-        # An unknown command gets the help of the whole program.
-        if f"coord {command}" not in text:
-            continue
-        yield f"{command} --help"
-        for line in text.splitlines():
-            if names := re.match(r"  (-[-\w?]+(?:, -[-\w?]+)*)", line):
-                yield from (f"{command} {name}" for name in names[1].split(", ") if name not in ("-?", "-h", "--help"))
-
-
-def commands():
-    return sorted({line.rpartition(" ")[0] for line in released("flags")})
-
-
-def settings(program=("./coord",)):
-    return re.findall(r"^\| `([\w:]+)`", coord("settings", program=program, check=False), re.MULTILINE)
-
-
-def metrics(server):
-    """The names in /metrics and in `mntr`."""
-    yield from re.findall(r"^(?!up\b)(\w+)[ {]", fetch(server, "/metrics")[1], re.MULTILINE)
-    yield from ("mntr " + line.split("\t")[0] for line in servers.four_letter_word(server.port, "mntr").splitlines())
-
-
-def is_served(server, route):
-    """A refusal for a missing login or argument shows that the route exists."""
-    status, text = fetch(server, route)
-    return status != 404 and "Unknown command" not in text
 
 
 @contextlib.contextmanager
@@ -134,36 +90,6 @@ def stored(part):
         with unpacked(archive) as (folder, tree):
             if (folder / part).exists():
                 yield archive.name.split(".")[0], folder / part, tree
-
-
-def test_settings(_):
-    """each released setting is still known"""
-    require("settings", settings())
-
-
-def test_flags(server):
-    """each released command still has its flags"""
-    require("flags", flags(commands()))
-    assert coord("ls", "/", "--server", server.address).split() == ["zookeeper"]
-
-
-def test_routes(server):
-    """each released route of the admin port is still served"""
-    assert not is_served(server, "/commands/nonsense") and not is_served(server, "/nonsense")
-    require("routes", [route for route in released("routes") if is_served(server, route)])
-
-
-def test_metrics(_):
-    """each released metric still has its name"""
-    # Some metrics appear only once there is a snapshot, or a backup.
-    with unpacked(RELEASED / "3a75d849.tar.gz") as (folder, _):
-        (folder / "new").mkdir()
-        backup = [f"Coord:Backup:To={folder / 'new'}", "Coord:Backup:IntervalMs=100"]
-        server = servers.Server("coord", SETTINGS + backup)
-        shutil.copytree(folder / "data", server.data, dirs_exist_ok=True)
-        with server:
-            suite.eventually(lambda: "coord_backup_age_seconds" in metrics(server), "a first backup")
-            require("metrics", metrics(server))
 
 
 def test_data_directories(_):
@@ -330,7 +256,6 @@ def record(name, program):
     """Adds a release to tests/released."""
     with tempfile.TemporaryDirectory() as temporary:
         folder = Path(temporary)
-        known = settings(program)
         extra = [f"Coord:SegmentBytes={3 << 20}", f"Coord:SnapshotLogBytes={1 << 20}"]
         first = servers.Server("coord", SETTINGS + extra)
         first.program = program
@@ -338,27 +263,22 @@ def record(name, program):
             fill_snapshot(first)
             first.stop()
             shutil.copytree(first.data, folder / "data")
-        if "Backup:To" in known:
-            (folder / "backup").mkdir()
-            extra += [f"Coord:Backup:To={folder / 'backup'}", "Coord:Backup:IntervalMs=100", "Coord:Dashboard=true"]
+        (folder / "backup").mkdir()
+        extra += [f"Coord:Backup:To={folder / 'backup'}", "Coord:Backup:IntervalMs=100"]
         server = servers.Server("coord", SETTINGS + extra)
         server.program = program
         server.data.rmdir()
         shutil.move(folder / "data", server.data)
         with server:
-            routes = ["/commands/" + name for name in re.findall(r"commands/(\w+)", fetch(server, "/commands")[1])]
-            offered = {"settings": known, "metrics": list(metrics(server)), "routes": routes,
-                       "flags": list(flags(commands(), program))}
             fill_log(server)
             (folder / "tree.json").write_text(json.dumps(tree_of(server), indent=1))
             for dump in ("dump.jsonl", "dump.tar"):
                 coord("dump", "/app", "-o", folder / dump, "--servers", server.address, "--auth", "digest:" + SUPER,
-                      program=program, check=False)
-            if "Backup:To" in known:
-                with connected(server) as client:
-                    newest = client.exists("/app").pzxid
-                suite.eventually(lambda: float(re.search(
-                    r"^coord_backup_zxid\S* (\S+)", fetch(server, "/metrics")[1], re.MULTILINE)[1]) >= newest, "backup")
+                      program=program)
+            with connected(server) as client:
+                newest = client.exists("/app").pzxid
+            suite.eventually(lambda: float(re.search(
+                r"^coord_backup_zxid\S* (\S+)", fetch(server, "/metrics")[1], re.MULTILINE)[1]) >= newest, "backup")
             server.stop()
             shutil.copytree(server.data, folder / "data", ignore=shutil.ignore_patterns("admin-token*"))
         record_cluster(folder / "cluster", program)
@@ -368,8 +288,6 @@ def record(name, program):
         with tarfile.open(RELEASED / f"{name}.tar.gz", "w:gz") as archive:
             for part in sorted(folder.iterdir()):
                 archive.add(part, part.name)
-    for kind, lines in offered.items():
-        (RELEASED / f"{kind}.txt").write_text("".join(line + "\n" for line in sorted(released(kind) | set(lines))))
 
 
 def main():
@@ -381,7 +299,7 @@ def main():
     if options.record:
         return record(options.record, [options.program])
     report = suite.Report("compatibility")
-    with servers.Server("coord", [*SETTINGS, "Coord:Dashboard=true"]) as server:
+    with servers.Server("coord", SETTINGS) as server:
         suite.run_tests(report, options.match, suite.tests_of(sys.modules[__name__], options.long), server)
     sys.exit(report.finish())
 

@@ -11,21 +11,12 @@ from pathlib import Path
 import application
 import cluster
 import machines
-import postgres
 import servers
 import suite
 import tools
 
 CHART = "deploy/helm/coord"
 IMAGE = Path(__file__).parent / "image"
-# A database that everybody in the network may use.
-DATABASE = f"""
-install -d -o postgres /srv/database && cd /srv/database
-as() {{ runuser --user=postgres -- {postgres.PROGRAMS}/"$@" --pgdata=data; }}
-as initdb --auth=trust --no-sync --username=coord
-echo 'host all all 0.0.0.0/0 trust' >>data/pg_hba.conf
-as pg_ctl start --wait --silent --log=log --options="-c listen_addresses=* -k /srv/database"
-"""
 CLAIM = """
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -46,9 +37,7 @@ def test_rendered():
                 "antiAffinity=preferred,settings.TickTimeMs=1000,storage.className=fast,podAnnotations.a=b"),
             "helm, ports": server.helm(
                 "template", "coord", CHART, "--set", "namespacePorts.first=2200,namespacePorts.last=2219"),
-            "helm, PostgreSQL": server.helm("template", "coord", CHART, "--set", "database.secret=db"),
             "kustomize": server.run("kustomize", "build", "deploy/kubernetes/cluster"),
-            "kustomize, PostgreSQL": server.run("kustomize", "build", "deploy/kubernetes/orleans"),
             "kustomize, standalone": server.run("kustomize", "build", "deploy/kubernetes/standalone"),
         }
         for name, text in rendered.items():
@@ -58,9 +47,9 @@ def test_rendered():
         assert "every silo votes" in said, said
         said = server.helm("template", "coord", CHART, "--values=-", text="settings: {MaxUnsentBytes: 134217728}")
         assert '"134217728"' in said, said
-        server.helm("install", "coord", CHART, "--set", "voters=1,replicas=1,database.secret=db")
+        assert "no longer use a database" in server.helm("install", "coord", CHART, "--set=database.secret=db", code=1)
+        server.helm("install", "coord", CHART, "--set", "voters=1,replicas=1")
         server.helm("upgrade", "coord", CHART, "--set", "voters=1,replicas=3")
-        assert "Coord__Database" in server.kubectl("get", "statefulset", "coord", "--output=yaml")
         for change in ("voters=3,replicas=3", "voters=1,replicas=1,host=standalone"):
             said = server.helm("upgrade", "coord", CHART, "--set", change, code=1)
             assert "began with host=orleans and voters=1" in said, said
@@ -102,22 +91,18 @@ def render(values, template):
     return " ".join(done.stdout.split())
 
 
-def test_database_values():
-    """chart values: the silos need a database only if one is named"""
+def test_cluster_values():
+    """chart values: the first members are listed by their pods' names"""
     pods = render("{}", "statefulset")
-    assert "Coord__Cluster, value: \"coord-1.coord-silos.ns.svc,coord-2." in pods, pods
-    assert not any(word in pods for word in ("Coord__Database", "Coord__Voters", "Coord__ReplicaId", "init-db")), pods
-    pods = render("database: {secret: db}", "statefulset")
-    assert "name: db" in pods and "init-db" in pods and "Coord__Voters" in pods and "Coord__Cluster," not in pods, pods
+    assert "Coord__Cluster, value: \"coord-1.coord-silos.ns.svc,coord-2." in pods and "ReplicaId" not in pods, pods
 
 
 def test_replacement_values():
-    """chart values: members replace themselves, unless a setting or a database rules that out"""
+    """chart values: members replace themselves, unless a setting or the host rules that out"""
     assert 'Coord__ReplaceLostMember, value: "true"' in render("{}", "statefulset")
     pods = render("settings: {ReplaceLostMember: false}", "statefulset")
     assert pods.count("ReplaceLostMember") == 1 and '"Coord__ReplaceLostMember", value: "false"' in pods, pods
-    for values in ("database: {secret: db}", "host: standalone"):
-        assert "ReplaceLostMember" not in render(values, "statefulset")
+    assert "ReplaceLostMember" not in render("host: standalone", "statefulset")
 
 
 def test_namespace_port_values():
@@ -244,16 +229,8 @@ def test_standalone(made):
 
 
 def test_cluster(made):
-    """the same with the default: silos of an Orleans cluster, without a database, of which one loses its volume"""
+    """the same with the default: silos of an Orleans cluster, of which one loses its volume"""
     check_chart(made, loses_volume=True)
-
-
-def test_orleans(made):
-    """the same with silos of an Orleans cluster, whose membership is in PostgreSQL"""
-    made.desk.shell(DATABASE)
-    made.kubectl("create", "secret", "generic", "coord-database",
-                 f"--from-literal=connection=Host={made.desk.address};Username=coord;Database=postgres")
-    check_chart(made, "--set", "database.secret=coord-database")
 
 
 def test_kustomize(made):
@@ -273,7 +250,7 @@ if __name__ == "__main__":
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("kubernetes")
     suite.run_tests(report, options.match,
-                    [test_database_values, test_backup_values, test_admin_tls_values, test_namespace_port_values,
+                    [test_cluster_values, test_backup_values, test_admin_tls_values, test_namespace_port_values,
                      test_replacement_values, test_rendered])
-    suite.run_with(site(), report, options.match, [test_standalone, test_cluster, test_orleans, test_kustomize])
+    suite.run_with(site(), report, options.match, [test_standalone, test_cluster, test_kustomize])
     sys.exit(report.finish())

@@ -18,12 +18,6 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# Only with `orleans`: to keep Orleans' membership in PostgreSQL, name the secret and its key with the connection string.
-# By default the silos keep it in their own tree. A release that already has a database keeps it.
-database:
-  secret: ""
-  key: connection
-
 # The secret with the certificate that silos show each other (tls.crt, tls.key, ca.crt). cert-manager can create it.
 certificates:
   secret: coord-certificates

@@ -19,11 +19,6 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
-{{- /* 1,2,3 */}}
-{{- define "coord.voters" -}}
-{{- range $i := until (int .Values.voters) }}{{ if $i }},{{ end }}{{ add1 $i }}{{ end -}}
-{{- end }}
-
 {{- /* Each member with where it listens for the others and, after a semicolon, for clients. */}}
 {{- define "coord.members" -}}
 {{- $name := include "coord.name" . -}}
@@ -55,25 +50,6 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- range $i := until (int .Values.voters) }}
 {{- if $i }},{{ end }}{{ $name }}-{{ add1 $i }}.{{ $name }}-silos.{{ $.Release.Namespace }}.svc
 {{- end -}}
-{{- end }}
-
-{{- /* The secret with the connection string; empty without a database. An installed release keeps its own. */}}
-{{- define "coord.databaseSecret" -}}
-{{- if and (eq .Values.host "orleans") .Values.database.secret -}}
-{{- .Values.database.secret -}}
-{{- else if eq .Values.host "orleans" -}}
-{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "coord.name" .) -}}
-{{- range (first .spec.template.spec.containers).env -}}
-{{- if eq .name "Coord__Database" }}{{ ((.valueFrom).secretKeyRef).name }}{{ end -}}
-{{- end -}}
-{{- end -}}
-{{- end -}}
-{{- end }}
-
-{{- define "coord.databaseVariable" -}}
-- name: Coord__Database
-  valueFrom:
-    secretKeyRef: {name: {{ include "coord.databaseSecret" . }}, key: {{ .Values.database.key }}}
 {{- end }}
 
 {{- define "coord.confined" -}}

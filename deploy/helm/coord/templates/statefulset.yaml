@@ -4,9 +4,17 @@
 {{- if lt (int .Values.replicas) (int .Values.voters) }}
 {{- fail "replicas is less than voters: the group would begin without some of its voters." }}
 {{- end }}
+{{- if (.Values.database).secret }}
+{{- fail "The silos no longer use a database. Remove database.secret, and follow the step for Voters in CHANGELOG.md." }}
+{{- end }}
 {{- /* New pods with other first voters would start a second, empty ensemble behind the same service. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "coord.name" .) }}
+{{- $isRunning := gt (int .status.replicas) 0 }}
 {{- range (first .spec.template.spec.containers).env }}
+{{- /* Silos that meet in a database and silos that meet in their own tree would be two Orleans clusters. */}}
+{{- if and (eq .name "Coord__Voters") $isRunning }}
+{{- fail (printf "These silos find each other in a database, which needs a full stop to give up. Run `kubectl scale statefulset %s --replicas=0`, wait until the pods are gone, and upgrade again. The volumes keep the data." (include "coord.name" $)) }}
+{{- end }}
 {{- $host := get (dict "Coord__Cluster" "orleans" "Coord__Voters" "orleans" "Coord__Members" "standalone") .name }}
 {{- $voters := .value | default "" | splitList "," | len }}
 {{- if and $host (or (ne $host $.Values.host) (ne $voters (int $.Values.voters))) }}
@@ -40,8 +48,6 @@
 {{- fail (printf "Only %d of %d silos are ready, so a rolling update could cost the majority. Wait for them. Or set updateStrategy=OnDelete, and delete the pods one by one, the broken ones first." $ready $staying) }}
 {{- end }}
 {{- end }}
-{{- $hasDatabase := include "coord.databaseSecret" . }}
-{{- $hasCluster := and (eq .Values.host "orleans") (not $hasDatabase) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -102,26 +108,13 @@ spec:
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- if $hasDatabase }}
-      initContainers:
-        # Creates Orleans' tables, if they do not exist.
-        - name: prepare
-          image: {{ include "coord.image" . }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
-          args: [init-db]
-          env:
-            {{- include "coord.databaseVariable" . | nindent 12 }}
-          {{- include "coord.confined" . | nindent 10 }}
-          volumeMounts:
-            - {name: tmp, mountPath: /tmp}
-      {{- end }}
       containers:
         - name: silo
           image: {{ include "coord.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: [up]
           env:
-            {{- if $hasCluster }}
+            {{- if eq .Values.host "orleans" }}
             - name: POD
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
@@ -132,24 +125,16 @@ spec:
             {{- if not (has "replacelostmember" $given) }}
             - {name: Coord__ReplaceLostMember, value: "true"}
             {{- end }}
-            {{- else }}
-            - name: Coord__ReplicaId
-              valueFrom:
-                fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
-            {{- end }}
-            {{- if $hasDatabase }}
-            {{- include "coord.databaseVariable" . | nindent 12 }}
-            - {name: Coord__Voters, value: {{ include "coord.voters" . | quote }}}
-            {{- end }}
-            {{- if eq .Values.host "orleans" }}
             - name: Coord__SiloAddress
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
             - {name: Coord__ClusterId, value: {{ include "coord.name" . }}}
             - {name: Coord__SiloPort, value: "11111"}
             - {name: Coord__GrainClientPort, value: "30000"}
-            - {name: Coord__LinkPort, value: "2888"}
             {{- else }}
+            - name: Coord__ReplicaId
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
             - {name: Coord__EnsembleName, value: {{ include "coord.name" . }}}
             - {name: Coord__Members, value: {{ include "coord.members" . | quote }}}
             {{- end }}

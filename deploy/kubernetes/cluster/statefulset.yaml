@@ -32,40 +32,31 @@ spec:
               labelSelector:
                 matchLabels:
                   app.kubernetes.io/name: coord
-      initContainers:
-        # Creates Orleans' tables, if they do not exist.
-        - name: prepare
-          image: coord
-          args: [init-db]
-          env:
-            - name: Coord__Database
-              valueFrom:
-                secretKeyRef: {name: coord-database, key: connection}
-          securityContext: &confined
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
-          volumeMounts:
-            - {name: tmp, mountPath: /tmp}
       containers:
         - name: silo
           image: coord
           args: [up]
           env:
-            - name: Coord__Database
+            - name: POD
               valueFrom:
-                secretKeyRef: {name: coord-database, key: connection}
-            - name: Coord__ReplicaId
+                fieldRef: {fieldPath: metadata.name}
+            - name: NAMESPACE
               valueFrom:
-                fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
+                fieldRef: {fieldPath: metadata.namespace}
+            - {name: Coord__MemberAddress, value: $(POD).coord-silos.$(NAMESPACE).svc}
+            # The first members. Further pods join them.
+            - name: Coord__Cluster
+              value: >-
+                coord-1.coord-silos.$(NAMESPACE).svc,
+                coord-2.coord-silos.$(NAMESPACE).svc,
+                coord-3.coord-silos.$(NAMESPACE).svc
+            - {name: Coord__JoinIfUnlisted, value: "true"}
+            - {name: Coord__ReplaceLostMember, value: "true"}
             - name: Coord__SiloAddress
               valueFrom:
                 fieldRef: {fieldPath: status.podIP}
-            - {name: Coord__Voters, value: "1,2,3"}
             - {name: Coord__SiloPort, value: "11111"}
             - {name: Coord__GrainClientPort, value: "30000"}
-            - {name: Coord__LinkPort, value: "2888"}
             - {name: Coord__AdminHosts, value: "*"}
             - {name: Coord__PeerTls__CertificateFile, value: /certificates/tls.crt}
             - {name: Coord__PeerTls__KeyFile, value: /certificates/tls.key}
@@ -95,7 +86,11 @@ spec:
           resources:
             requests: {cpu: 500m, memory: 512Mi}
             limits: {memory: 2Gi}
-          securityContext: *confined
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities:
+              drop: [ALL]
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: certificates, mountPath: /certificates, readOnly: true}

@@ -185,7 +185,7 @@ def test_bad_member_settings(folder):
     one = ["--set", f"Coord:Members=1=127.0.0.1:{servers.free_port()}"]
     refused(["Coord:Members", "'1=here'", "ID=HOST:PORT"], *place, "--set", "Coord:Members=1=here")
     refused(["Coord:ReplicaId is 7"], *place, *one, "--set", "Coord:ReplicaId=7")
-    refused(["Coord:Join", "Members or Voters names"], *place, "--set", "Coord:Join=true")
+    refused(["Coord:Join", "Cluster"], *place, "--set", "Coord:Join=true")
     refused(["Coord:EnsembleName", "'a b'"], *place, "--set", "Coord:EnsembleName=a b")
     refused(["Coord:PeerTls:CertificateFile", "Coord:PeerTls:CaFile", "is not set"],
             *place, *one, "--set", "Coord:PeerTls:CaFile=ca.pem")

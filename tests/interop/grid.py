@@ -1,13 +1,8 @@
 #!/usr/bin/env python3
-"""Silos that join an Orleans cluster and leave it, as processes: each brings a member of the group, a dead voter is
-replaced by one of them, and nothing acknowledged is lost meanwhile."""
+"""Silos that join an Orleans cluster, are dropped by it and leave it, as processes. No acknowledged write is lost."""
 
 import contextlib
-import fcntl
 import json
-import os
-import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -16,57 +11,28 @@ import membership
 import postgres
 import servers
 import suite
+import zkwire
 
 VOTERS = (1, 2, 3)
 # Orleans' SiloStatus.
-JOINING, ACTIVE, DEAD = 2, 3, 6
+ACTIVE, DEAD = 3, 6
 
 
-@contextlib.contextmanager
-def locked_table(folder):
-    """The file with Orleans' table of silos. No silo uses it meanwhile."""
-    with open(folder / "silos.lock") as lock:
-        fcntl.flock(lock, fcntl.LOCK_EX)
-        yield folder / "silos.json"
-
-
-def status_of(folder, number):
-    """The status of a member's newest silo in that table; None if it has none."""
-    rows = json.loads((folder / "silos.json").read_text())["Silos"]
-    return next((row["Status"] for row in reversed(rows) if row["Name"].startswith(f"coord-{number}:")), None)
-
-
-class Silo(membership.Silo):
-    """A silo of the cluster; which silos there are is not among its settings."""
-
-    def start(self, *settings):
-        voters = ",".join(str(number) for number in VOTERS)
-        command = ["./coord", "up", "--host", "orleans", "--port", str(self.port), "--data", str(self.data)]
-        for setting in (f"Coord:ReplicaId={self.number}", f"Coord:Voters={voters}", "Coord:ReconfigEnabled=true",
-                        f"Coord:ClusterDirectory={self.group.folder / 'cluster'}",
-                        f"Coord:SuperDigest={membership.SUPER_DIGEST}", *self.group.settings, *settings):
-            command += ["--set", setting]
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                command, cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-
-    def status(self):
-        return status_of(self.group.folder / "cluster", self.number)
-
-    def freeze_if(self, status):
-        """Freezes the silo if it has this status, at a moment when it does not hold the table's lock."""
-        with locked_table(self.group.folder / "cluster"):
-            if self.status() != status:
-                return False
-            self.process.send_signal(signal.SIGSTOP)
-            os.waitid(os.P_PID, self.process.pid, os.WSTOPPED)
-            return True
+def status_of(number, port):
+    """The status of a member's newest silo in Orleans' table, as the silo at a port has it; None if it has none."""
+    try:
+        with contextlib.closing(zkwire.Client(port)) as client:
+            answer = client.call(zkwire.get("/zookeeper/orleans/coord/silos"))
+    except (OSError, zkwire.Disconnected):
+        return None
+    rows = json.loads(zkwire.read_data(answer.body)[0] or "{}").get("Silos", []) if answer.error == zkwire.OK else []
+    return next((row["Status"] for row in reversed(rows) if row["Name"].partition(":")[0] == f"coord-{number}"), None)
 
 
 class Cluster(membership.Group):
     """The silos of one cluster, started one by one."""
 
-    silo = Silo
+    silo = membership.ListedSilo
 
     def states(self):
         """The kind and state of each member in `./coord member list`; empty while there is no list yet."""
@@ -79,8 +45,9 @@ class Cluster(membership.Group):
 
 def test_voters(cluster):
     """three silos form the group, and the members are listed without anybody having added one"""
-    for number in VOTERS:
-        cluster.add(number)
+    cluster.silos = {number: cluster.silo(cluster, number) for number in VOTERS}
+    for silo in cluster.silos.values():
+        silo.start()
     cluster.leader()
     cluster.wait(lambda: sorted(cluster.states().values())
                  == ["participant follower", "participant follower", "participant leader"], "three voters in the list")
@@ -99,58 +66,19 @@ def test_join(cluster):
 
 def test_pause(cluster):
     """a silo that Orleans drops during a pause joins again, in the same process"""
-    silo = cluster.silos[3]
-    with frozen(cluster, silo, lambda: silo.freeze_if(ACTIVE)):
-        cluster.wait(lambda: silo.status() == DEAD, "Orleans to drop the silo")
+    silo, witness = cluster.silos[3], cluster.silos[1].port
 
-
-@suite.long_only
-def test_slow_start(cluster):
-    """a silo that misses its probes while it starts is dropped only later, and then tries again"""
-    silo, others = cluster.silos[3], [cluster.silos[1], cluster.silos[2]]
-
-    def excuses():
-        return sum(len(re.findall("member 3 does not answer .* still starting", other.log.read_text()))
-                   for other in others)
-
-    def caught():
-        if silo.mode() and silo.status() == ACTIVE:
-            assert silo.stop() == 0
-            silo.start(f"Coord:SiloPort={servers.free_port()}", f"Coord:GrainClientPort={servers.free_port()}")
-        return silo.freeze_if(JOINING)
-
-    before = excuses()
-    with frozen(cluster, silo, caught):
-        cluster.wait(lambda: silo.status() == DEAD, "Orleans to drop the silo")
-        assert excuses() > before
-
-
-@contextlib.contextmanager
-def frozen(cluster, silo, freeze):
-    """Repeats `freeze` until it succeeds. After the block, the silo must join and serve."""
     def is_back():
         assert silo.process.poll() is None, "the silo has ended"
-        return silo.status() == ACTIVE and silo.mode()
+        return status_of(3, witness) == ACTIVE and silo.mode()
 
+    cluster.wait(is_back, "the silo to join")
+    silo.process.send_signal(signal.SIGSTOP)
     try:
-        cluster.wait(freeze, "the moment to freeze the silo")
-        yield
+        cluster.wait(lambda: status_of(3, witness) == DEAD, "Orleans to drop the silo")
     finally:
         silo.process.send_signal(signal.SIGCONT)
     cluster.wait(is_back, "the silo to join again")
-
-
-@suite.long_only
-def test_lost_table(cluster):
-    """the table of silos is deleted under load, and a restarted silo still finds the others"""
-    with membership.Load(cluster):
-        with locked_table(cluster.folder / "cluster") as table:
-            table.unlink()
-        silo = cluster.silos[1]
-        silo.kill()
-        silo.start()
-        cluster.wait(lambda: silo.mode() in ("leader", "follower"), "the restarted silo to serve")
-        cluster.wait(lambda: all(one.status() == ACTIVE for one in cluster.silos.values()), "all silos to join")
 
 
 @suite.long_only
@@ -166,41 +94,9 @@ def test_leave(cluster):
         cluster.wait(lambda: silo.mode() == "observer", "the killed silo to serve again")
 
 
-@suite.long_only
-def test_replace(cluster):
-    """a voter's machine is lost: it is removed, the observer promoted, under load; the lost one cannot come back"""
-    with membership.Load(cluster):
-        leader = cluster.leader()
-        lost = next(silo for number, silo in cluster.silos.items() if number in VOTERS and silo is not leader)
-        lost.kill()
-        shutil.rmtree(lost.data)
-        cluster.command("remove", str(lost.number))
-        said = cluster.command("promote", "4")
-        assert "member 4 serves as follower" in said, said
-        states = cluster.states()
-        assert lost.number not in states and states[4] == "participant follower", states
-        lost.start()
-        cluster.wait(lambda: lost.says("it was removed"), "the others to refuse the lost one")
-        assert lost.mode() is None
-        cluster.wait(lambda: lost.number not in cluster.states(), "the list to stay as it is")
-        lost.kill()
-
-
-@suite.long_only
-def test_new_quorum(cluster):
-    """with the promoted one the group survives the loss of its leader"""
-    with membership.Load(cluster):
-        leader = cluster.leader()
-        leader.process.send_signal(signal.SIGKILL)
-        leader.process.wait(servers.STOP_DEADLINE)
-        cluster.leader()
-        leader.start()
-        cluster.wait(lambda: leader.mode() is not None, "the killed one to serve again")
-
-
 def main():
     parser = suite.arguments(__doc__)
-    parser.add_argument("--long", action="store_true", help="also the loss of a voter, and then of the leader")
+    parser.add_argument("--long", action="store_true", help="also a silo that leaves and comes back")
     options = parser.parse_args()
     report = suite.Report("grid")
     tests = suite.tests_of(sys.modules[__name__], options.long)

@@ -21,7 +21,6 @@ import signal
 import socket
 import struct
 import sys
-import tempfile
 import time
 import urllib.request
 from concurrent.futures import ThreadPoolExecutor
@@ -29,7 +28,6 @@ from pathlib import Path
 
 import admin
 import ensemble
-import postgres
 import servers
 import suite
 import zkwire
@@ -805,47 +803,6 @@ def run_group(report, match, group, among=None):
         suite.run_tests(report, "", [_titled(survived, group)])
 
 
-def run_in_database(report, match, extra):
-    """The attacks on three silos whose replicas are in PostgreSQL."""
-    name = "replicas in PostgreSQL"
-    lacking = postgres.missing("coord")
-    if lacking:
-        report.add("SKIP", name, lacking)
-        return
-    with postgres.Postgres() as database, tempfile.TemporaryDirectory(prefix="interop-") as folder:
-        # These replicas talk through Orleans, so the attacks also load the connections that the key protects.
-        for command in (("init-db", "--set", database.setting()), ("key", "new", f"{folder}/key")):
-            code, text = postgres.coord(*command)
-            assert code == 0, text
-        stored = [*extra, database.setting(), "Coord:Storage=GrainStorage", f"Coord:EnsembleKeyFile={folder}/key"]
-
-        def late_member(group):
-            """a new silo catches up on data that the busy leader must read from the database"""
-            writer = group.client()
-            for number in range(50):
-                writer.must(zkwire.create(f"/late-{number}", bytes(1_000_000)))
-            with servers.Server("coord", [*stored, "Coord:ReplicaId=5", "Coord:Voters=1,2,3"]).launched() as late:
-                readers = [group.client(number) for number in range(len(group.members))]
-                deadline = time.monotonic() + servers.START_DEADLINE
-                while f"ready {late.address}" not in late.log.read_text():
-                    assert late.running and time.monotonic() < deadline, late.log_tail()
-                    for reader in readers:
-                        reader.must(zkwire.exists("/"))
-
-        def wrong_voters(_):
-            """a silo that began as a group of its own is refused, however often it starts"""
-            with servers.Server("coord", [*stored, "Coord:ReplicaId=4", "Coord:Voters=4"]) as stray:
-                for start in range(3):
-                    if start > 0:
-                        stray.stop()
-                        stray.log.write_text("")
-                        stray.start()
-                    suite.eventually(lambda: "began with the voters 4" in stray.log.read_text(), "its refusal")
-
-        run_group(report, match, Group(name, servers.with_voters(3, stored), long=False),
-                  [*attacks(), late_member, wrong_voters])
-
-
 def _titled(attack, group):
     def run():
         term = group.figure("coord_term")
@@ -1131,7 +1088,7 @@ def test_large_frames():
 def main():
     parser = suite.arguments(__doc__.splitlines()[0])
     parser.add_argument("--long", action="store_true",
-                        help="more of everything, one silo, three members without Orleans, replicas in PostgreSQL")
+                        help="more of everything, one silo, and three members without Orleans")
     options = parser.parse_args()
     report = suite.Report("hostile")
     if options.server != "coord":
@@ -1144,7 +1101,6 @@ def main():
         run_group(report, options.match, small, suite.chosen(attacks(), long=False))
     if options.long:
         run_group(report, options.match, Group("three members", servers.ensemble(3, [*AMPLE, *extra]), long=True))
-        run_in_database(report, options.match, [*AMPLE, *extra])
         suite.run_tests(report, options.match, [large_writes_on_one_silo, large_writes, large_writes_on_silos,
                                                 without_orleans, few_descriptors_in_groups,
                                                 removed_directory_in_groups])

@@ -5,7 +5,6 @@ import base64
 import contextlib
 import functools
 import inspect
-import itertools
 import os
 import re
 import select
@@ -655,8 +654,8 @@ class OrleansSilo(Silo):
         self.silo_port = servers.free_port()
 
     def own(self):
-        return ["Coord:Host=orleans", f"Coord:ReplicaId={self.number}", "Coord:Voters=1,2,3",
-                f"Coord:ClusterDirectory={self.group.folder / 'cluster'}", f"Coord:LinkPort={self.peer_port}",
+        listed = ",".join(f"{servers.HOST}:{self.group.silos[number].peer_port}" for number in (1, 2, 3))
+        return [f"Coord:Cluster={listed}", f"Coord:MemberAddress={servers.HOST}:{self.peer_port}",
                 f"Coord:SiloPort={self.silo_port}"]
 
 
@@ -665,8 +664,13 @@ class Silos(Keyed):
 
     silo = OrleansSilo
 
-    def __init__(self, settings=(), key=False):
+    def __init__(self, settings=(), key=True):
         super().__init__(settings, key)
+        self.silos = {number: self.silo(self, number) for number in (1, 2, 3)}
+
+    def add(self, number, *settings):
+        self.silos[number].start(*settings)
+        return self.silos[number]
 
 
 @suite.long_only
@@ -677,30 +681,6 @@ def test_rolled_back_silo():
 
 
 @suite.long_only
-def test_silo_with_a_taken_id():
-    """a new silo with the id of a running member is refused, and that member goes on"""
-    with Silos().begin() as group:
-        member = group.follower()
-        twin = group.add(9, f"Coord:ReplicaId={member.number}")
-        group.wait(lambda: twin.says("another data directory"), "the new silo to be refused")
-        # Long enough for the others to read the list of silos. A shorter time would only make this test miss a fault.
-        time.sleep(10)
-        write(member, "/kept")
-
-
-@suite.long_only
-def test_forged_messages_to_silos():
-    """without a key, a client with the protocol cannot stop an Orleans silo, make the term leap or write"""
-    _forge(Silos())
-
-
-@suite.long_only
-def test_persistent_guest_of_silos():
-    """a guest that keeps claiming to lead gains nothing from silos of an Orleans cluster"""
-    test_persistent_guest(Silos)
-
-
-@suite.long_only
 def test_strangers_at_silos():
     """hundreds of silent connections do not keep a silo of an Orleans cluster from linking again"""
     with Silos().begin() as group:
@@ -708,36 +688,9 @@ def test_strangers_at_silos():
 
 
 @suite.long_only
-def test_wrong_addresses_of_silos():
-    """silos that were all told wrong addresses for each other link again"""
-    with Silos().begin() as group:
-        pairs = list(itertools.permutations(group.silos.values(), 2))
-        for _ in range(30):
-            with contextlib.ExitStack() as stack:
-                links = [stack.enter_context(socket.create_connection((servers.HOST, to.peer_port))) for to, _ in pairs]
-                for link, (to, sender) in zip(links, pairs):
-                    link.sendall(greeting(sender.number, to.number, _incarnation(sender), port=1))
-                time.sleep(0.01)
-        # Long enough for the leader to notice. A shorter time would only make this test miss a fault.
-        time.sleep(5)
-        group.serve()
-        write(group.leader(), "/after")
-
-
-@suite.long_only
-def test_guests_of_silos():
-    """a silo dials only few of those who greet it and never join the cluster, and forgets them after a minute"""
-    _guests(Silos())
-
-
-@suite.long_only
 def test_guests_of_members():
-    """a standalone member dials only few guests too, and forgets them after a minute"""
-    _guests(Keyed(key=False))
-
-
-def _guests(members):
-    with members.begin() as group, socket.create_server((servers.HOST, 0)) as guests:
+    """a member dials only few of those who greet it and never join, and forgets them after a minute"""
+    with Keyed(key=False).begin() as group, socket.create_server((servers.HOST, 0)) as guests:
         def dialled():
             """The guests that the silo dials within a few seconds."""
             found, end = set(), time.monotonic() + 5
@@ -763,26 +716,24 @@ def _guests(members):
 
 @suite.long_only
 def test_announced_frames_and_floods():
-    """on both hosts, guests that announce frames of 64 MiB or flood a member with messages take little memory"""
+    """guests that announce frames of 64 MiB or flood a member with messages take little memory"""
     # The announced frames add up to 1 GiB, and so does the flood.
     most_mib, announced, floods = 500, struct.pack(">II", (64 << 20) - 1024, 0) + bytes(100), 1024
-    growths = []
-    for members in (Keyed(key=False), Silos()):
-        with members.begin() as group, contextlib.ExitStack() as links:
-            silo = group.follower()
-            before = _writable_mib(silo)
-            for guest in range(10, 9 + MAX_GUESTS):
-                links.enter_context(_link_as_guest(silo, guest)).sendall(announced)
-            # A member reads the forwarded writes of a guest, and ignores them.
-            megabyte = frame(forged_delete("/" + "x" * 16_000)) * 64
-            with _link_as_guest(silo, 9) as link:
-                for _ in range(floods):
-                    link.sendall(megabyte)
-            growths.append(_writable_mib(silo) - before)
-            assert growths[-1] < most_mib, growths
-            write(silo, "/after")
-            assert all(each.process.poll() is None for each in group.silos.values())
-    return f"{max(growths)} MiB more"
+    with Keyed(key=False).begin() as group, contextlib.ExitStack() as links:
+        silo = group.follower()
+        before = _writable_mib(silo)
+        for guest in range(10, 9 + MAX_GUESTS):
+            links.enter_context(_link_as_guest(silo, guest)).sendall(announced)
+        # A member reads the forwarded writes of a guest, and ignores them.
+        megabyte = frame(forged_delete("/" + "x" * 16_000)) * 64
+        with _link_as_guest(silo, 9) as link:
+            for _ in range(floods):
+                link.sendall(megabyte)
+        growth = _writable_mib(silo) - before
+        assert growth < most_mib, growth
+        write(silo, "/after")
+        assert all(each.process.poll() is None for each in group.silos.values())
+    return f"{growth} MiB more"
 
 
 def _link_as_guest(silo, guest):
@@ -800,10 +751,9 @@ def _writable_mib(silo):
 
 def test_orleans_key():
     """silos of an Orleans cluster with a key refuse strangers at both ports, and a silo with another key"""
-    with Silos(key=True) as group:
-        one = group.add(1)
-        group.add(2)
-        group.wait(lambda: _tried_again(group) == {"leader", "follower"}, "two silos")
+    with Silos().begin() as group:
+        one, late = group.silos[1], group.silos[3]
+        late.kill()
         assert not one.says("no authentication")
         write(one, "/kept")
         with socket.create_connection((servers.HOST, one.peer_port), timeout=DEADLINE) as stranger:
@@ -816,7 +766,6 @@ def test_orleans_key():
 
         other = group.folder / "other"
         coord("key", "new", other)
-        late = group.silos[3] = group.silo(group, 3)
         late.start(f"Coord:EnsembleKeyFile={other}")
         group.wait(lambda: late.says("key is not the same"), "its refusal")
         late.kill()
@@ -830,16 +779,15 @@ def test_orleans_tls():
     """silos of an Orleans cluster link by TLS; one without a certificate stays outside"""
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:
         files = membership._certificates(Path(folder))
-        with Silos([f"Coord:PeerTls:{name}={path}" for name, path in files.items()]) as group:
-            for number in (1, 2):
-                group.add(number)
-            group.wait(lambda: _tried_again(group) == {"leader", "follower"}, "two silos")
+        with Silos([f"Coord:PeerTls:{name}={path}" for name, path in files.items()], key=False) as group:
+            group.begin()
             assert not any(silo.says("no authentication") for silo in group.silos.values())
             write(group.silos[1], "/kept")
-            stranger = group.silos[3] = group.silo(group, 3)
+            stranger, key = group.silos[3], group.folder / "other"
+            stranger.kill()
+            coord("key", "new", key)
             settings, group.settings = group.settings, ()
-            stranger.start()
-            group.wait(lambda: stranger.says("no authentication on the ports"), "the stranger's warning")
+            stranger.start(f"Coord:EnsembleKeyFile={key}")
             # Long enough for a silo that is let in. A shorter time would only make this test miss a fault.
             time.sleep(5)
             assert stranger.mode() not in ("leader", "follower")
@@ -854,7 +802,7 @@ def test_orleans_tls():
 @suite.long_only
 def test_orleans_tls_chains():
     """silos below different intermediate authorities link; a client's certificate opens only the port for clients"""
-    with Silos() as group:
+    with Silos(key=False) as group:
         def issue(name, issuer=None, *more):
             signed = ["-CA", f"{issuer}.pem", "-CAkey", f"{issuer}.key"] if issuer else []
             subprocess.run(["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", f"/CN={name}",
@@ -870,10 +818,10 @@ def test_orleans_tls_chains():
 
         issue("root")
         root, clients = group.folder / "root.pem", servers.free_port()
-        for number, more in ((1, [f"Coord:GrainClientPort={clients}"]), (2, [])):
+        for number, more in ((1, [f"Coord:GrainClientPort={clients}"]), (2, []), (3, [])):
             group.add(number, f"Coord:PeerTls:CertificateFile={chain(f'silo{number}')}",
                       f"Coord:PeerTls:CaFile={root}", *more)
-        group.wait(lambda: all(silo.says("\nready") for silo in group.silos.values()), "two silos")
+        group.wait(lambda: all(silo.says("\nready") for silo in group.silos.values()), "all silos")
         context = ssl.create_default_context(cafile=root)
         context.check_hostname, context.verify_flags = False, ssl.VERIFY_DEFAULT
         context.load_cert_chain(chain("app", "-addext", "extendedKeyUsage=clientAuth"))

@@ -1,6 +1,8 @@
 #!/usr/bin/env python3
 """An ensemble that grows, loses a disk, is repaired and shrinks, as processes, by `./coord member`, under load."""
 
+import base64
+import os
 import shutil
 import subprocess
 import sys
@@ -73,6 +75,19 @@ class Silo:
     def stop(self):
         self.process.terminate()
         return self.process.wait(servers.STOP_DEADLINE)
+
+
+class ListedSilo(Silo):
+    """A silo of `coord up --cluster`. The first three are on the list, and the others join them."""
+
+    def identity(self):
+        key = self.group.folder / "ensemble.key"
+        if not key.exists():
+            key.touch(0o600)
+            key.write_bytes(base64.b64encode(os.urandom(32)))
+        listed = ",".join(f"{servers.HOST}:{self.group.silos[number].peer_port}" for number in (1, 2, 3))
+        return (f"Coord:Cluster={listed}", f"Coord:EnsembleKeyFile={key}", "Coord:JoinIfUnlisted=true",
+                f"Coord:MemberAddress={servers.HOST}:{self.peer_port}")
 
 
 class Group:

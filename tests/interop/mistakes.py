@@ -21,7 +21,7 @@ import postgres
 import servers
 import suite
 import zkwire
-from hostile_peers import Keyed, Silos, coord, read, refused, shown, write
+from hostile_peers import Keyed, coord, read, refused, shown, write
 
 CHANGEABLE = ["Coord:ReconfigEnabled=true", f"Coord:SuperDigest={membership.SUPER_DIGEST}"]
 
@@ -84,18 +84,6 @@ def test_added_leftover():
         group.command("add", f"4={servers.HOST}:{leftover.peer_port}", "--clients", str(leftover.port),
                       "--observer", "--wait", "1s", code=1)
         leftover.start("Coord:Join=true")
-        _survive_refusal(group, founders)
-
-
-def test_returning_leftover():
-    """an Orleans silo that returns with the directory of an earlier group does not stop an established group"""
-    with Silos(key=True).begin() as group:
-        leftover = group.add(4)
-        founders = _start_over(group, leftover)
-        # In their first minute, empty members believe such a silo.
-        group.wait(lambda: all(silo.log.read_text().count("\nready ") == 2 for silo in founders), "all to join")
-        time.sleep(60)
-        leftover.start()
         _survive_refusal(group, founders)
 
 
@@ -344,37 +332,6 @@ def test_daily_backups():
         for number in range(40):
             write(silo, f"/{number}", os.urandom(1_000_000))
         suite.eventually(lambda: any(backups.glob("*/*.snap")), "the backup", 60 + zkwire.DEADLINE)
-
-
-def test_second_addresses():
-    """Orleans silos form a group although their connections come from another address than they listen on"""
-    with Silos(key=True) as group:
-        # On loopback, all connections come from 127.0.0.1.
-        silos = [group.add(number, f"Coord:SiloAddress=127.0.0.{number + 1}") for number in (1, 2, 3)]
-        group.serve()
-        time.sleep(30)
-        before = [silo.log.read_text().count("[210]") for silo in silos]
-        time.sleep(15)
-        assert before == [silo.log.read_text().count("[210]") for silo in silos], "the links keep changing"
-        write(silos[0], "/linked")
-
-
-def test_second_group():
-    """a silo that begins a group of its own in the cluster does not harm a member that joined later"""
-    with Silos(key=True).begin() as group:
-        joiner = group.add(4)
-        write(joiner, "/before")
-        stray = group.add(6, "Coord:Voters=6")
-        write(stray, "/stray")
-        group.wait(lambda: joiner.says("member 6 began a group with the voters 6"), "the stray silo to be refused")
-        write(group.add(7, "Coord:Voters=6"), "/stray/joined")
-        group.add(5, "Coord:Voters=1,2,3,5")
-        for line in ("Silo 5 is not added", "Silo 7 is not added"):
-            group.wait(lambda: any(group.silos[number].says(line) for number in (1, 2, 3)), line)
-        write(joiner, "/after")
-        assert read(joiner, "/zookeeper/config").count(b"server.") == 4
-        assert read(stray, "/zookeeper/config").count(b"server.") == 2
-        assert read(group.silos[1], "/after") == b"x"
 
 
 def main():

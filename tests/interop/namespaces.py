@@ -50,8 +50,7 @@ class Cluster:
         return self
 
     def __exit__(self, *_):
-        # The first one's folder has the cluster's table.
-        for silo in reversed(self.silos.values()):
+        for silo in self.silos.values():
             silo.destroy()
 
     def start(self, *numbers):

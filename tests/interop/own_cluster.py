@@ -275,18 +275,6 @@ class Standalone(Cluster):
         return self._start(machine, number, {1: "a.example", 2: "b.example", number: machine.name}, Join="true")
 
 
-class Voters(Cluster):
-    """`Voters`, with Orleans' membership in a folder that the machines share."""
-
-    def join(self, machine, number, **more):
-        more = more or {"Join": "true"}
-        return machine.up("--address", "*", "--key", self.site.key, ReplicaId=number, Voters="1,2,3",
-                          SiloAddress=machine.address, ClusterDirectory=self.site.folder / "cluster", **more)
-
-    def found(self, machine):
-        return self.join(machine, self.site.machines.index(machine) + 1, Join="false")
-
-
 def is_declared_dead(machine, witness):
     """Whether the newest silo of a machine is dead in Orleans' table."""
     dead = 6
@@ -432,11 +420,6 @@ def test_page_with_cluster():
 def test_page_with_members():
     """the procedures of MEMBERSHIP.md work with Members"""
     follow_the_page(Standalone)
-
-
-def test_page_with_voters():
-    """the procedures of MEMBERSHIP.md work with Voters"""
-    follow_the_page(Voters)
 
 
 def test_bad_input():

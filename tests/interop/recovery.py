@@ -116,8 +116,8 @@ def test_standalone():
 
 
 def test_orleans():
-    """the same on the Orleans host"""
-    lose_two_and_recover(servers.with_voters(3))
+    """the same with Cluster, on the Orleans host"""
+    lose_two_and_recover(servers.silos(3))
 
 
 class Certificates(tls.Folder):

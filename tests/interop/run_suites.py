@@ -119,7 +119,6 @@ SUITES = {
     "namespaces": ("namespaces.py", "cluster", 40),
     "namespace-operations": ("namespace_operations.py", "cluster", 40),
     "kazoo-namespace": ("kazoo_suite.py", "cluster", 30, "--namespace"),
-    "namespace-clusters": ("namespace_clusters.py", "cluster", 20),
     "lockouts": ("lockouts.py", "cluster", 40),
     "replacing": ("replacing.py", "cluster", 90),
     "many-namespaces": ("many_namespaces.py", "cluster", 20),
@@ -157,7 +156,7 @@ LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "
              "namespace-health", "tenants", "tenants-applications", "namespaces-applications",
              "namespace-health-application", "tenant-churn",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
-             "namespace-clusters", "lockouts", "liveness", "many-namespaces", "replacing"}
+             "lockouts", "liveness", "many-namespaces", "replacing"}
 LONG_ONLY |= TRIALS | {"power-cut", "application-backup", "kubernetes-applications", "stateful-web", "moving-in"}
 # What `--long` adds.
 LONGER = {
@@ -198,7 +197,6 @@ NEEDS = {
     "namespaces.py": ("python3-kazoo", "openssl"),
     "clusters.py": ("python3-kazoo",),
     "upgrading.py": ("python3-kazoo",),
-    "namespace_clusters.py": ("python3-kazoo",),
     "liveness.py": ("iproute2", "nftables"),
     "lockouts.py": ("iproute2", "nftables"),
     "many_namespaces.py": ("iproute2",),

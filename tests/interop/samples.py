@@ -247,11 +247,11 @@ def test_orleans_client_after_pauses(group):
         for number in range(1, ensemble.MEMBERS + 1):
             eve.await_line("has its turn", len(eve.lines))
             pid = group.pid(number)
-            with grid.locked_table(cluster):
-                group.signal(number, signal.SIGSTOP)
-            group.wait(lambda: grid.status_of(cluster, number) == grid.DEAD, "Orleans to drop the silo")
+            witness = group.ports[number % ensemble.MEMBERS]
+            group.signal(number, signal.SIGSTOP)
+            group.wait(lambda: grid.status_of(number, witness) == grid.DEAD, "Orleans to drop the silo")
             group.signal(number, signal.SIGCONT)
-            group.wait(lambda: grid.status_of(cluster, number) == grid.ACTIVE, "the silo to join again")
+            group.wait(lambda: grid.status_of(number, witness) == grid.ACTIVE, "the silo to join again")
             assert group.pid(number) == pid
         eve.await_line("has its turn", len(eve.lines))
         eve.stop()

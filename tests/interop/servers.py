@@ -166,17 +166,6 @@ def ensemble(count, extra=(), **settings):
     return silos(count, [WITHOUT_ORLEANS, *extra], **settings)
 
 
-def with_voters(count, extra=(), **settings):
-    """Silos with Coord:Voters, which meet in a folder of the first one's."""
-    voters = ",".join(str(number) for number in range(1, count + 1))
-    made = [Server("coord", [PATIENT_ELECTIONS, *extra, "Coord:Host=orleans", f"Coord:ReplicaId={number}", f"Coord:Voters={voters}"],
-                   **settings)
-            for number in range(1, count + 1)]
-    for server in made:
-        server._extra.append(f"Coord:ClusterDirectory={made[0].folder / 'cluster'}")
-    return made
-
-
 def with_members(count, extra=(), **settings):
     """Silos with Coord:Members."""
     members = ",".join(f"{number}={HOST}:{free_port()}" for number in range(1, count + 1))

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Clustering;
 
 /// <summary>
 /// A silo's last sign of life, as the data of its znode of <see cref="SiloPresence"/>. That znode is small, and ends
-/// with the silo. Silos of 0.2.0 leave it empty, and know only the times in the table.
+/// with the silo.
 /// </summary>
 internal static class SiloHeartbeat
 {

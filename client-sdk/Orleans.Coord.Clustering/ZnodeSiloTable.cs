@@ -75,10 +75,7 @@ internal sealed partial class ZnodeSiloTable(
         CoordResult<Stat> written = await client
             .TrySetAsync($"{presentPath}/{silo}", SiloHeartbeat.Encode(time), cancellationToken: limit.Token)
             .ConfigureAwait(false);
-
-        // While a silo of 0.2.0 runs, the table needs the time too.
-        return written.Succeeded
-            && !(await HeartbeatsAsync(client, limit.Token).ConfigureAwait(false)).ContainsValue(null);
+        return written.Succeeded;
     }
 
     public async Task ReadHeartbeatsAsync(SiloTable table)

@@ -15,7 +15,7 @@ internal enum NamespaceAnswer
     /// <summary>The namespace that the client has used was deleted. The name may mean another one.</summary>
     Other = 3,
 
-    /// <summary>This silo knows no namespaces at all: it starts, stops or carries none. 0.3.0 says Unknown.</summary>
+    /// <summary>This silo knows no namespaces at all: it starts, stops or carries none.</summary>
     NoGrid = 4,
 }
 

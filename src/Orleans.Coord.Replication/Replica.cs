@@ -89,9 +89,9 @@ public sealed class Replica
         _lag = new Lag(_tree, _clock);
         _pace = new GroupPace(options, raft, _tree, _clock, _status, Counters, _lag);
         _disks = new PeerDisks(options, raft, _tree, _clock, _status);
-        _links = new PeerLinks(options, raft, _tree, _clock, tickets, transport);
+        _links = new PeerLinks(options, raft, _clock, tickets, transport);
         _hungDisks = new HungDisks(options, raft, _clock, _links);
-        _forwarding = new Forwarding(options, _tree, _status, _links);
+        _forwarding = new Forwarding(options, _status, _links);
         _features = new FeatureAgreement(options, raft, _tree, _links);
         _divergence = new DivergenceWatch(options, raft, _tree, _clock, _status, _links);
         var proposals = new Proposals(
@@ -153,7 +153,7 @@ public sealed class Replica
             options, raft, _raftWork, _tree, _clock, _status, Counters, _lastResult, transport, _disks, _pace, _links,
             log, snapshots, _gate, _local);
         _restore = new RestoreDuty(
-            options, raft, _tree, _clock, _status, buffers, _lastResult, admins, _disks, proposals, _features, _table,
+            options, raft, _tree, _clock, _status, buffers, _lastResult, admins, _disks, proposals, _table,
             _local, _expiry.Leases, _heartbeats, authenticator);
     }
 

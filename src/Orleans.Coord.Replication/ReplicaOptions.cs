@@ -105,9 +105,6 @@ public sealed record ReplicaOptions
     /// <summary>The level that all silos know to which a namespace's member may move. It rises no higher.</summary>
     internal Func<byte>? LevelOfHosts { get; init; }
 
-    /// <summary>The level that even a member which is not linked surely knows; 0 if it may be of any version.</summary>
-    internal byte LevelOfAbsent { get; init; }
-
     /// <summary>How often to look for containers and TTL znodes to delete, in milliseconds.</summary>
     public int ContainerCheckMs { get; init; } = 60_000;
 
@@ -197,9 +194,6 @@ public sealed record ReplicaOptions
 
     /// <summary>Members compare their states each time after this many entries.</summary>
     internal int DigestEvery { get; init; } = 128;
-
-    /// <summary>Whether to send large envelopes in pieces. Off in tests that simulate an older version.</summary>
-    internal bool SendPieces { get; init; } = true;
 
     /// <summary>Whether this is a root group, whose members' silos may carry namespaces.</summary>
     internal bool HasGrid { get; init; }

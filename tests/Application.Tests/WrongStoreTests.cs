@@ -79,7 +79,7 @@ public sealed class StoreSuccessionTests
     [Fact]
     public async Task A_canary_leaves_a_log_that_older_silos_can_run_until_all_are_new()
     {
-        static void Old(CoordSiloOptions coord) => coord.Settings["FeatureLevel"] = "12";
+        static void Old(CoordSiloOptions coord) => coord.Settings["FeatureLevel"] = "13";
         await using var cluster = new StoreCluster(_store) { Coord = Old };
         InProcessSiloHandle first = await cluster.StartAsync();
         await cluster.OwnerAsync();

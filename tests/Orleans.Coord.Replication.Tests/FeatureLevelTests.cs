@@ -3,11 +3,11 @@ using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication.Tests;
 
-/// <summary>Members of different versions in one group: an old one takes part up to the first level only.</summary>
+/// <summary>Members of different versions in one group: an old one takes part up to the floor only.</summary>
 public sealed class FeatureLevelTests
 {
-    private const byte Old = FeatureLevels.First;
-    private const byte New = FeatureLevels.MultiStat + 1;
+    private const byte Old = FeatureLevels.Floor;
+    private const byte New = Old + 1;
     private readonly TestGroup _group = new(3);
 
     [Fact]
@@ -16,6 +16,7 @@ public sealed class FeatureLevelTests
         Assert.Equal(New, FeatureLevels.Latest);
         Start(New, New);
         TestClient client = _group.Join(_group.WaitForLeader());
+        Assert.Equal(New, _group.Leader!.Replica.Machine.FeatureLevel);
         Assert.Equal(CoordErrorCode.Ok, WriteNumbered(client, 1));
     }
 
@@ -35,9 +36,9 @@ public sealed class FeatureLevelTests
     public void The_level_rises_once_the_last_old_member_is_replaced()
     {
         Start(Old, Old, Old);
-        Assert.Equal(CoordErrorCode.Unimplemented, WriteNumbered(_group.Join(_group.WaitForLeader()), 1));
+        Assert.Equal(CoordErrorCode.Ok, WriteNumbered(_group.Join(_group.WaitForLeader()), 1));
         Upgrade(0, 1);
-        Assert.Equal(CoordErrorCode.Unimplemented, WriteNumbered(_group.Join(_group.WaitForLeader()), 1));
+        Assert.Equal(CoordErrorCode.Ok, WriteNumbered(_group.Join(_group.WaitForLeader()), 1));
         Assert.All(Levels(), level => Assert.Equal(Old, level));
         Upgrade(2);
         Assert.Equal(CoordErrorCode.Ok, WriteNumbered(_group.Join(_group.WaitForLeader()), 1));
@@ -77,7 +78,8 @@ public sealed class FeatureLevelTests
         _group.RunUntil(() => _group.Leader is { } leader && leader.Id.Value != 3, "a leader among the others");
         TestMember leader = _group.Leader!;
         leader.Turn(replica => replica.PeerUnreachable(new ReplicaId(3)));
-        Assert.Equal(CoordErrorCode.Unimplemented, WriteNumbered(_group.Join(leader), 1));
+        Assert.Equal(CoordErrorCode.Ok, WriteNumbered(_group.Join(leader), 1));
+        Assert.Equal(Old, leader.Replica.Machine.FeatureLevel);
     }
 
     [Fact]
@@ -89,7 +91,7 @@ public sealed class FeatureLevelTests
         _group.Members[2].Start();
         FeatureLevelException e = Assert.Throws<FeatureLevelException>(() => _group.Run(10_000));
         Assert.Matches(
-            $"^Entry [0-9]+ of the log has feature level {New}, but this member is limited to level 1. It stops",
+            $"^Entry [0-9]+ of the log has feature level {New}, but this member is limited to level {Old}. It stops",
             e.Message);
     }
 
@@ -158,8 +160,7 @@ public sealed class FeatureLevelTests
             },
             "all members equal at the new level");
         Assert.Single(group.Members.Select(m => m.Replica.Machine.Digest).Distinct());
-        Assert.True(writer.Refused > 0, "no write was too new for the group");
-        Assert.True(writer.Done > 0, "no write of the new level was done");
+        Assert.True(writer.Done > 0, "no write was done");
     }
 
     // The third member is not started if it has no level.
@@ -234,7 +235,7 @@ public sealed class FeatureLevelTests
     }
 }
 
-/// <summary>Writes what only the new level knows, at any member, over and over.</summary>
+/// <summary>Writes at any member, over and over.</summary>
 internal sealed class LevelWriter(TestGroup group)
 {
     private TestClient? _client;
@@ -243,9 +244,6 @@ internal sealed class LevelWriter(TestGroup group)
     private bool _welcomed;
     private long _number;
     private bool _waiting;
-
-    /// <summary>Writes that the group did not know yet.</summary>
-    public int Refused { get; private set; }
 
     public int Done { get; private set; }
 
@@ -295,11 +293,7 @@ internal sealed class LevelWriter(TestGroup group)
     private void Count(CoordErrorCode code)
     {
         _waiting = false;
-        Assert.True(code is CoordErrorCode.Ok or CoordErrorCode.Unimplemented, code.ToString());
-        Refused += code == CoordErrorCode.Unimplemented ? 1 : 0;
-        Done += code == CoordErrorCode.Ok ? 1 : 0;
-
-        // Once the group knows it, it never forgets.
-        Assert.True(code == CoordErrorCode.Ok || Done == 0);
+        Assert.Equal(CoordErrorCode.Ok, code);
+        Done++;
     }
 }

@@ -311,22 +311,6 @@ public sealed class NoRoomTests
         }
     }
 
-    [Theory]
-    [InlineData(3, 1_000, CoordErrorCode.BadArguments)]
-    [InlineData(3, 4, CoordErrorCode.Ok)]
-    [InlineData(8, 1_000, CoordErrorCode.BadArguments)]
-    public void A_list_that_would_grow_to_megabytes_never_enters_the_log_of_an_old_level(
-        byte level, int entries, CoordErrorCode expected)
-    {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { FeatureLevel = level });
-        TestClient client = silo.Join();
-        Assert.Equal(CoordErrorCode.Ok, Answer(client, () => client.AddAuth("digest", new string('u', 15_000) + ":x")));
-        long before = silo.Store.LastIndex.Value;
-        Acl[] list = [.. Enumerable.Range(1, entries).Select(static bits => new Acl((Permissions)bits, "auth", ""))];
-        Assert.Equal(expected, Answer(client, () => client.Add(OpCode.SetAcl, w => WriteSetAcl(w, list))));
-        Assert.Equal(expected == CoordErrorCode.Ok, silo.Store.LastIndex.Value > before);
-    }
-
     private static CoordErrorCode Answer(TestClient client, Action add)
     {
         add();

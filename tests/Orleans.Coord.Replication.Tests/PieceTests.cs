@@ -243,28 +243,6 @@ public sealed class PieceTests
     }
 
     [Fact]
-    public void A_member_of_the_version_before_gets_it_whole()
-    {
-        var group = new TestGroup(3, 13, TestSilo.DefaultOptions with { SendPieces = false });
-        foreach (TestMember member in group.Members)
-        {
-            member.Level = Tree.FeatureLevels.Parts - 1;
-        }
-
-        TestClient client = group.Join(group.StartAll());
-        int largest = 0;
-        group.Loses = (_, _, bytes) =>
-        {
-            largest = Math.Max(largest, bytes.Length);
-            return false;
-        };
-        client.AddCreate("/large", new string('x', 3 << 20));
-        client.Send();
-        Assert.Equal(CoordErrorCode.Ok, group.Next(client).Code);
-        Assert.InRange(largest, 3 << 20, 4 << 20);
-    }
-
-    [Fact]
     public void What_no_link_carries_is_refused_where_it_is_asked()
     {
         var group = new TestGroup(3, 14);

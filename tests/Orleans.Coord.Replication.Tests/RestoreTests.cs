@@ -226,15 +226,6 @@ public sealed class RestoreTests
         Save(_group.Join(leader));
         TestMember follower = _group.Members.First(m => m != leader);
         Assert.Equal(PartVerdict.NotLeader, Offer(follower, 1));
-
-        var group = new TestGroup(3, 13);
-        foreach (TestMember member in group.Members)
-        {
-            member.Level = FeatureLevels.Extensions;
-            member.Start();
-        }
-
-        Assert.Equal(PartVerdict.NotAgreed, Offer(group.WaitForLeader(), 1));
     }
 
     // Takes the parts of a snapshot, then changes the tree.

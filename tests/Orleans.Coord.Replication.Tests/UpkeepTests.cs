@@ -443,16 +443,14 @@ public sealed class UpkeepTests
         Assert.Equal(0, client.Unreleased);
     }
 
-    [Theory]
-    [InlineData(Tree.FeatureLevels.PackedEntries - 1, false)]
-    [InlineData(Tree.FeatureLevels.PackedEntries, true)]
-    public void The_log_packs_entries_only_once_there_is_no_way_back(byte level, bool packs)
+    [Fact]
+    public void The_log_packs_entries()
     {
-        var silo = new TestSilo(TestSilo.DefaultOptions with { FeatureLevel = level });
+        var silo = new TestSilo(TestSilo.DefaultOptions);
         TestClient client = silo.Join();
         client.AddCreate("/n", "value");
         client.Send();
-        Assert.Equal(packs, silo.Store.MayPack);
+        Assert.True(silo.Store.MayPack);
     }
 
     [Theory]

@@ -130,24 +130,6 @@ public sealed class TestServerTests
         Assert.Equal(SessionState.Connected, other.State);
     }
 
-    [Theory]
-    [InlineData("8", true)]
-    [InlineData("9", false)]
-    public async Task The_log_warns_of_a_feature_level_that_lacks_limits(string level, bool warns)
-    {
-        var log = new TestLog();
-        await using CoordTestServer server = await CoordTestServer.StartAsync(options =>
-        {
-            options.Settings["FeatureLevel"] = level;
-            options.LoggerFactory = log;
-        });
-        await using CoordClient client = await server.ConnectAsync();
-        await server.AdvanceAsync(TimeSpan.FromSeconds(70));
-        // This waits for the lines that are still queued.
-        await server.DisposeAsync();
-        Assert.Equal(warns, log.Has(343, "feature level " + level));
-    }
-
     [Fact]
     public async Task Time_that_runs_ahead_expires_sessions_and_znodes_with_a_time_to_live()
     {

@@ -14,4 +14,13 @@ public sealed class RemovedSettingsTests
             () => SettingsLoader.Bind([KeyValuePair.Create(name, (string?)value)]));
         Assert.StartsWith($"Setting Coord:{name} no longer exists. Remove it.", refused.Message);
     }
+
+    [Fact]
+    public void A_feature_level_below_the_floor_stops_the_start()
+    {
+        Assert.Equal(13, SettingsLoader.Bind([KeyValuePair.Create("FeatureLevel", (string?)"13")]).FeatureLevel);
+        var refused = Assert.Throws<StartupException>(
+            () => SettingsLoader.Bind([KeyValuePair.Create("FeatureLevel", (string?)"12")]));
+        Assert.Contains("0, or at least 13", refused.Message);
+    }
 }

@@ -16,12 +16,7 @@ public sealed class FeatureLevelTests
     public void A_group_begins_with_ZooKeepers_operations()
     {
         Assert.Equal(FeatureLevels.First, _grid.Machine.FeatureLevel);
-        Assert.Equal(
-            "orleans.coord 1\nfeature-level 1\nlinearizable-reads 1\nchange-history 1\n"
-                + "leadership-transfer 1\ntrace-context 1\nsession-end 1\nlock-turns 1\npaged-lists 1\nreserve 1\n"
-                + "disconnect-grace 1\n",
-            _grid.Data("/zookeeper/coord"));
-        Assert.Equal(CoordErrorCode.NoNode, _grid.GetData("/keeper/api_version"));
+        Assert.Contains("feature-level 1\n", _grid.Data("/zookeeper/coord"), StringComparison.Ordinal);
         Assert.Equal(CoordErrorCode.Unimplemented, SendNumbered(FeatureLevels.First, "/a"));
         Assert.Equal(
             CoordErrorCode.Unimplemented,

@@ -51,11 +51,11 @@ public sealed class KeeperTests
     }
 
     [Theory]
-    [InlineData(FeatureLevels.MultiStat - 1, false, "FB74")]
-    [InlineData(FeatureLevels.MultiStat, true, "FBFC")]
-    public void The_flags_follow_the_level_and_the_settings(byte level, bool hasTtl, string flags)
+    [InlineData(false, "FBF4")]
+    [InlineData(true, "FBFC")]
+    public void The_flags_follow_the_settings(bool hasTtl, string flags)
     {
-        var grid = new Harness { Level = level };
+        var grid = new Harness();
         grid.Machine.ReadRules = new() { HasTtl = hasTtl };
         grid.Open(1);
         Assert.Equal(CoordErrorCode.Ok, grid.GetData("/keeper/feature_flags"));

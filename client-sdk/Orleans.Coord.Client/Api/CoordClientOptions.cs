@@ -53,7 +53,7 @@ public sealed class CoordClientOptions
     /// <remarks>
     /// If its connection breaks, a living client must attach again within half of this time, or it loses its session.
     /// If something resets only the server's side, it learns of its loss after the next holder has the lock. Fencing
-    /// tokens and guarded writes still hold. With ZooKeeper, or a server before 0.3.0, the option has no effect.
+    /// tokens and guarded writes still hold. With ZooKeeper, the option has no effect.
     /// </remarks>
     public TimeSpan DisconnectGrace
     {

@@ -217,7 +217,6 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
             json.WriteStartObject();
             json.WriteString("action", action);
             json.WriteString("name", name);
-            json.WriteBoolean("repeats", true);
             if (options is not null)
             {
                 json.WriteNumber("members", options.Members ?? _members);

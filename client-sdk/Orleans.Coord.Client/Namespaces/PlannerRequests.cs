@@ -96,11 +96,7 @@ internal static class PlannerRequests
             return null;
         }
 
-        // A planner of 0.3.0 or before names no cause, and its sentences no longer change.
-        string? old = text.StartsWith("Changing namespaces needs", StringComparison.Ordinal)
-            ? PlannerRefusal.NoRight
-            : null;
-        return new(text, answer.TryGetProperty("cause", out JsonElement cause) ? cause.GetString() : old);
+        return new(text, answer.TryGetProperty("cause", out JsonElement cause) ? cause.GetString() : null);
     }
 
     private static async Task<JsonDocument> AwaitAnswerAsync(

@@ -19,7 +19,6 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     private volatile ServerList _servers = ServerList.Parse(options.Servers, options.ShuffleServers);
     private volatile string? _trouble;
     private int _failures;
-    private Task<NamespaceDirectory>? _directory;
 
     /// <summary>The path after the servers; <c>/</c> if there is none.</summary>
     public string Root => _servers.Root;
@@ -94,10 +93,9 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
         catch (Exception e)
         {
             transport.Dispose();
-            // A silo of 0.2.0 hangs up on that request. It serves a namespace only on the namespace's port.
-            if (e is IOException && !attempt.IsOver && !options.HasCallback && Locate(name, server, attempt) is { } old)
+            if (e is IOException && !attempt.IsOver)
             {
-                return Connect(old, attempt);
+                throw new IOException($"it hung up when asked for the namespace {name}. ZooKeeper has none", e);
             }
 
             throw;
@@ -155,20 +153,6 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
             : options.ConnectCallback(attempt.Token).AsTask().GetAwaiter().GetResult();
         Transport plain = attempt.Limit(new SocketTransport(socket));
         return options.Tls is { } tls ? attempt.Limit(TlsBridge.Open(socket, server.Host, tls)) : plain;
-    }
-
-    // A look-up that outlasts one attempt goes on for the next.
-    private DnsEndPoint? Locate(string name, DnsEndPoint server, Attempt attempt)
-    {
-        if (_directory is null or { IsCompleted: true, IsCompletedSuccessfully: false })
-        {
-            _directory = ReadAsync();
-        }
-
-        return attempt.Await(_directory).Locate(name, server);
-
-        async Task<NamespaceDirectory> ReadAsync() =>
-            (await NamespaceDirectory.ReadAsync(options, CancellationToken.None).ConfigureAwait(false)).Require(name);
     }
 
     private Socket Dial(DnsEndPoint server, Attempt attempt)

@@ -35,6 +35,6 @@ internal static partial class Log
 
     [LoggerMessage(1180, LogLevel.Warning,
         "DisconnectGrace has no effect with {Server}, so this process keeps its locks for the session's time-out if it "
-        + "ends. The server is ZooKeeper or older than 0.3.0, or it cannot see this client's connection over grains")]
+        + "ends. The server is ZooKeeper, or it cannot see this client's connection over grains")]
     public static partial void NoGrace(ILogger logger, string server);
 }

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text.Json;
 
 namespace Orleans.Coord.Client;
@@ -12,9 +11,6 @@ internal sealed class NamespaceDirectory
     private const string StatusPath = "/zookeeper/config/grid-status";
 
     private readonly List<CoordNamespaceInfo> _namespaces = [];
-
-    // By the port on which a silo serves the default tree.
-    private readonly Dictionary<int, int> _offsets = [];
 
     /// <summary>In the order of their creation.</summary>
     public IReadOnlyList<CoordNamespaceInfo> Namespaces => _namespaces;
@@ -61,11 +57,6 @@ internal sealed class NamespaceDirectory
         Dictionary<long, int> leaders = [];
         foreach (JsonElement silo in Items(status, "silos"))
         {
-            foreach (JsonElement port in silo.GetProperty("clientPorts").EnumerateArray())
-            {
-                directory._offsets.TryAdd(port.GetInt32(), silo.GetProperty("portOffset").GetInt32());
-            }
-
             foreach (JsonElement leader in Members(silo, "state", "Leader"))
             {
                 leaders[leader.GetProperty("space").GetInt64()] = silo.GetProperty("id").GetInt32();
@@ -87,12 +78,6 @@ internal sealed class NamespaceDirectory
     /// <exception cref="CoordException">It does not.</exception>
     public NamespaceDirectory Require(string name) =>
         Find(name) is not null ? this : throw Missing(name, isPool: StripesOf(name).Length > 0);
-
-    /// <summary>A namespace's own port on a silo; null if it has none. Silos of one machine add an offset.</summary>
-    /// <param name="name">The namespace.</param>
-    /// <param name="silo">Where that silo serves the default tree.</param>
-    public DnsEndPoint? Locate(string name, DnsEndPoint silo) =>
-        Find(name)?.Port is { } port ? new(silo.Host, port + _offsets.GetValueOrDefault(silo.Port)) : null;
 
     private static CoordNamespaceInfo Describe(JsonElement space, Dictionary<long, int> leaders)
     {

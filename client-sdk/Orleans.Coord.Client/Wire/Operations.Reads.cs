@@ -103,8 +103,7 @@ internal readonly record struct ChangesOperation(string Path, WatchScope Scope, 
         }
 
         var portion = new ChangePortion(changes, reader.ReadLong(), reader.ReadBool());
-        // A server of an older version sends no times.
-        for (int i = 0; i < changes.Length && !reader.Rest.IsEmpty; i++)
+        for (int i = 0; i < changes.Length; i++)
         {
             changes[i] = changes[i] with { Time = reader.ReadLong() };
         }

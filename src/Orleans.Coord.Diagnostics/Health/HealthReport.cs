@@ -46,10 +46,10 @@ internal sealed record HealthReport(string State, long Zxid, IReadOnlyList<Healt
     /// <summary>Whether the silo that was asked has no member of the namespace, so another has answered.</summary>
     public bool IsCarried { get; init; }
 
-    /// <summary>The bytes of all paths and data; null from a silo of 0.2.0.</summary>
+    /// <summary>The bytes of all paths and data; null if the answer lacks it.</summary>
     public long? DataBytes { get; init; }
 
-    /// <summary>The age of its process; null from a silo of 0.2.0.</summary>
+    /// <summary>The age of its process; null if the answer lacks it.</summary>
     public long? UptimeMs { get; init; }
 
     /// <summary>Reads a server's answer; null if it is something else.</summary>

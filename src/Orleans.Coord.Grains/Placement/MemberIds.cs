@@ -14,7 +14,7 @@ internal interface IMemberIdGrain : IGrainWithStringKey
     [ResponseTimeout("00:00:03")]
     Task<byte> GetIdAsync();
 
-    /// <summary>The port where the member listens for others; 0 for none. Silos of 0.3.0 lack this call.</summary>
+    /// <summary>The port where the member listens for others; 0 for none.</summary>
     [Alias("GetLinkPort")]
     [ResponseTimeout("00:00:03")]
     Task<int> GetLinkPortAsync();
@@ -60,7 +60,7 @@ internal static class MemberIds
         {
             ClusterMembershipSnapshot now = membership.CurrentSnapshot;
             asked.RemoveWhere(silo => now.GetSiloStatus(silo) == SiloStatus.Dead);
-            // Silos without a replica, and those of older releases, lack the grain.
+            // Silos without a replica lack the grain.
             foreach ((SiloAddress silo, GrainManifest grains) in manifest.Silos)
             {
                 if (grains.Grains.ContainsKey(_type)

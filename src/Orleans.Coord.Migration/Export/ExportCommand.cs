@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Net;
 using Orleans.Coord.Cli;
 using Orleans.Coord.Client;
 using Orleans.Coord.Migration.Import;
@@ -137,10 +136,7 @@ internal static class ExportCommand
                 Auth = [.. LiveZooKeeper.Credentials(parsed.GetValue(Auth)).Select(ConnectionSettings.ParseAuth)],
             };
             NamespaceOption.LocateAsync(settings, name, default).GetAwaiter().GetResult();
-            // A silo of 0.2.0 serves a namespace only on the namespace's port.
-            DnsEndPoint? own = NamespaceOption.ReadDirectoryAsync(settings, default).GetAwaiter().GetResult()
-                .Locate(name, new(settings.Servers[0].Host, settings.Servers[0].Port));
-            return own is null ? silo + LiveZooKeeper.NamespaceMark + name : ServerList.NameOf(own);
+            return silo + LiveZooKeeper.NamespaceMark + name;
         }
         catch (Exception e) when (Failures.Explain(e) is { } explained)
         {

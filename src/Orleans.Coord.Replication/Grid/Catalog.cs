@@ -17,13 +17,12 @@ namespace Orleans.Coord.Replication.Grid;
 /// <param name="Drained">The silos that are to have no members.</param>
 /// <param name="IsRebalancing">Whether members move until all silos have about as many.</param>
 /// <param name="FormerPorts">
-/// The ports of deleted namespaces, whose clients may still dial them, filled up with <see cref="Space.NoPort"/>. It is
-/// shorter than <paramref name="Deleted"/> only after a planner of 0.2.0, which neither adds to it nor keeps it.
+/// The ports of deleted namespaces, whose clients may still dial them, filled up with <see cref="Space.NoPort"/>. In a
+/// catalog that 0.2.0 has stored, it may be missing or shorter than <paramref name="Deleted"/>.
 /// </param>
-/// <param name="Tombstones">The deleted namespaces whose names are not free yet. A planner of 0.3.0 drops them.</param>
+/// <param name="Tombstones">The deleted namespaces whose names are not free yet.</param>
 /// <param name="HighestZxid">
-/// No deleted namespace had a higher zxid. New ones begin above, even if a clock was set back. A planner of 0.3.0 drops
-/// it, and then only the clock remains (<see cref="FirstZxids"/>).
+/// No deleted namespace had a higher zxid. New ones begin above, even if a clock was set back. See <see cref="FirstZxids"/>.
 /// </param>
 internal sealed record Catalog(
     int Format, Space[] Namespaces, long[] Deleted, int[] Drained, bool IsRebalancing, int[]? FormerPorts = null,

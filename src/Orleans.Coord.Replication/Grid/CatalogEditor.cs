@@ -149,14 +149,11 @@ internal sealed class CatalogEditor(
     {
         if (request.Port == Space.NoPort)
         {
-            SiloReport? old = Array.Find(status.Silos, static silo => silo.OpensPorts is null);
-            Require(
-                old is null, $"Silo {old?.Id} runs 0.2.0, where a namespace needs a port. Upgrade all silos first.");
             return;
         }
 
         RequireSilos(
-            !status.Silos.All(static silo => silo.OpensPorts == false),
+            !status.Silos.All(static silo => !silo.OpensPorts),
             "No silo has a ClientPort, so none opens a port for a namespace. Make it without one.");
         if (!request.IsConfirmed && WarnOfPort(catalog, status, request) is { } warning)
         {
@@ -268,10 +265,7 @@ internal sealed class CatalogEditor(
             { Cause = RefusalCause.NameHeld };
         }
 
-        // All founders must begin with the same tree, and a silo of 0.3.0 would begin at zxid 0.
-        bool canBeginHigh = space.Members.All(member => status.Find(member.Silo)!.Ended is not null);
-        long first = Math.Max(FirstZxids.At(Now), catalog.HighestZxid + 1);
-        return next.With(space with { FirstZxid = canBeginHigh ? first : null });
+        return next.With(space with { FirstZxid = Math.Max(FirstZxids.At(Now), catalog.HighestZxid + 1) });
     }
 
     // Where ports of deleted namespaces are not recorded, each namespace so far may have had one of the first.

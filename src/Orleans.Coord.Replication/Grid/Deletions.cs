@@ -59,8 +59,6 @@ internal static class Deletions
         return Math.Max(0, Math.Max(count - MostIds, Math.Min(count - KeptIds, swept)));
     }
 
-    // A silo of 0.3.0 only stops reporting its member.
-    private static EndReport? ReportOn(Tombstone ended, SiloReport silo) => silo.Ended is null
-        ? silo.Members.Any(member => member.Space == ended.Id) ? null : new EndReport(ended.Id)
-        : Array.Find(silo.Ended, report => report.Space == ended.Id);
+    private static EndReport? ReportOn(Tombstone ended, SiloReport silo) =>
+        Array.Find(silo.Ended ?? [], report => report.Space == ended.Id);
 }

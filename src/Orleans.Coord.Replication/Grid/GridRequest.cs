@@ -14,13 +14,10 @@ namespace Orleans.Coord.Replication.Grid;
 /// <param name="IsConfirmed">
 /// Whether the operator accepts a risk: a deleted namespace's port, or a drained silo whose members cannot move.
 /// </param>
-/// <param name="Repeats">
-/// Whether the caller asks again if the request has to wait. If not, the planner keeps it, and so holds up all others.
-/// </param>
 internal sealed record GridRequest(
     GridAction Action, string Name = "", int Members = 3, int? Port = null,
     long MemoryBytes = GridRequest.DefaultMemoryBytes, int? Stripes = null, int Silo = 0, int? To = null,
-    int Rate = 0, Seed? Seed = null, bool IsConfirmed = false, bool Repeats = false)
+    int Rate = 0, Seed? Seed = null, bool IsConfirmed = false)
 {
     /// <summary>The usual memory of a member.</summary>
     public const long DefaultMemoryBytes = 384L << 20;

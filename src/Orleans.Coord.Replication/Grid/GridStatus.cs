@@ -75,16 +75,12 @@ internal enum NamespaceState
 /// <param name="Members">The members that its catalog gives it.</param>
 /// <param name="OpenPorts">The ports of the namespaces that it listens for, without its offset.</param>
 /// <param name="TrustsLocalUser">Whether only its own machine reaches it, and it has no logins.</param>
-/// <param name="OpensPorts">
-/// Whether it listens for clients. Null from a silo of 0.2.0, which knows no namespace without a port.
-/// </param>
-/// <param name="Ended">
-/// The tombstones that it is done with. Null from a silo before 0.4.0, whose founders begin at zxid 0.
-/// </param>
+/// <param name="OpensPorts">Whether it listens for clients.</param>
+/// <param name="Ended">The tombstones that it is done with. A stored report may lack them.</param>
 /// <param name="SweptUpTo">The newest of <see cref="Catalog.Deleted"/> whose folders it has looked for.</param>
 internal sealed record SiloReport(
     int Id, string Zone, long MemoryBytes, int[] ClientPorts, int PortOffset, MemberStatus[] Members, int[] OpenPorts,
-    bool TrustsLocalUser = false, bool? OpensPorts = null, EndReport[]? Ended = null, long SweptUpTo = 0);
+    bool TrustsLocalUser = false, bool OpensPorts = true, EndReport[]? Ended = null, long SweptUpTo = 0);
 
 /// <summary>What a silo says about one of its members.</summary>
 /// <param name="Space">The namespace's id.</param>

@@ -24,13 +24,6 @@ internal sealed class MemberKeeper(int id, long healAfterMs)
     /// <summary>Why the member does not run; null if nothing went wrong.</summary>
     public string? Fault => _fault?.Text;
 
-    /// <summary>
-    /// The options of a namespace's replica. A leader can change the members only from the level of the extensions on.
-    /// If the group waited for an absent founder to confirm that level, it could never replace that founder.
-    /// </summary>
-    public static ReplicaOptions Complete(ReplicaOptions options) =>
-        options with { LevelOfAbsent = FeatureLevels.Extensions };
-
     /// <summary>The voters that the member's data begin with; nobody if it waits until it is added.</summary>
     public ReplicaId[] FirstVoters(Space space) =>
         id <= space.Size ? [.. Enumerable.Range(1, space.Size).Select(static one => new ReplicaId((byte)one))] : [];

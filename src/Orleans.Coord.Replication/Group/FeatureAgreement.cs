@@ -5,7 +5,7 @@ namespace Orleans.Coord.Replication;
 
 /// <summary>
 /// The feature level (<see cref="FeatureLevels"/>). Each member says in every envelope what it knows, and the leader
-/// writes entries at the highest level that all members know.
+/// writes entries at the highest level that all members know, and never below the floor.
 /// </summary>
 internal sealed class FeatureAgreement(ReplicaOptions options, RaftNode raft, CurrentTree tree, PeerLinks links)
 {
@@ -27,7 +27,7 @@ internal sealed class FeatureAgreement(ReplicaOptions options, RaftNode raft, Cu
     /// <summary>The level of the next entry.</summary>
     public byte LevelToPropose()
     {
-        byte agreed = tree.Machine.FeatureLevel;
+        byte agreed = Math.Max(tree.Machine.FeatureLevel, FeatureLevels.Floor);
         if (agreed >= options.FeatureLevel || _term != raft.Term)
         {
             return agreed;
@@ -50,7 +50,7 @@ internal sealed class FeatureAgreement(ReplicaOptions options, RaftNode raft, Cu
             // A new group waits for no absent member, because that one has no state that could differ.
             byte known = links.FeatureLevelOf(member);
             bool counts = member != options.Id && (known > 0 || tree.Machine.LastTime != 0);
-            level = counts ? Math.Min(level, known > 0 ? known : options.LevelOfAbsent) : level;
+            level = counts ? Math.Min(level, known) : level;
         }
 
         return level;

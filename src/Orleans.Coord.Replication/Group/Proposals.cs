@@ -33,9 +33,7 @@ internal sealed class Proposals(
     /// <summary>
     /// Whether a client's request of this size goes to the log, or to the leader, in parts. It need not be copied then.
     /// </summary>
-    public bool GoesInParts(int bytes) => raft.Leads()
-        ? bytes > options.MaxEntryBytes && features.LevelToPropose() >= FeatureLevels.Parts
-        : forwarding.SendsInPieces(bytes);
+    public bool GoesInParts(int bytes) => bytes > (raft.Leads() ? options.MaxEntryBytes : PieceSender.MaxWholeBytes);
 
     /// <summary>Appends a command to this leader's log. Returns false if there is no room.</summary>
     public bool TryAppend(ReadOnlySpan<byte> command)

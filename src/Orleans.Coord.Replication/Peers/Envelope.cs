@@ -75,8 +75,8 @@ internal sealed class Envelope(byte level)
     /// <summary>Bytes of kind and level.</summary>
     public const int HeaderBytes = 2;
 
-    // This bit is next to the level in an envelope's second byte. It says that the sender can put pieces together.
-    // Older versions read it as a very high level, which never counts for more than what the others know.
+    // This bit is next to the level in an envelope's second byte. 0.4.0 sends large envelopes in pieces only to a
+    // member that sets it.
     private const byte KnowsPiecesBit = 0x80;
 
     private const int KeptBytes = 8 << 20;
@@ -93,11 +93,7 @@ internal sealed class Envelope(byte level)
     public IBufferWriter<byte> Body => _buffer;
 
     /// <summary>The second byte of the envelopes of a member with these options.</summary>
-    public static byte LevelOf(ReplicaOptions options) =>
-        (byte)(options.FeatureLevel | (options.SendPieces ? KnowsPiecesBit : 0));
-
-    /// <summary>Whether a member with this second byte can put pieces together.</summary>
-    public static bool KnowsPieces(byte level) => (level & KnowsPiecesBit) != 0;
+    public static byte LevelOf(ReplicaOptions options) => (byte)(options.FeatureLevel | KnowsPiecesBit);
 
     /// <summary>The feature level in a second byte.</summary>
     public static byte FeatureLevel(byte level) => (byte)(level & ~KnowsPiecesBit);

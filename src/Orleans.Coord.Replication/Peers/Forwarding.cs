@@ -4,7 +4,7 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Replication;
 
 /// <summary>The writes of this member's clients on their way to the leader.</summary>
-internal sealed class Forwarding(ReplicaOptions options, CurrentTree tree, ReplicaStatus status, PeerLinks links)
+internal sealed class Forwarding(ReplicaOptions options, ReplicaStatus status, PeerLinks links)
 {
     private const int MaxForwardBytes = 4 << 20;
 
@@ -44,9 +44,6 @@ internal sealed class Forwarding(ReplicaOptions options, CurrentTree tree, Repli
         return true;
     }
 
-    /// <summary>Whether commands of this size leave in pieces.</summary>
-    public bool SendsInPieces(int bytes) => bytes > PieceSender.MaxWholeBytes && links.KnowsPieces(status.Leader);
-
     /// <summary>Sends a large command in pieces. Returns false in the same cases.</summary>
     public bool TryForward(LargeBytes command)
     {
@@ -72,12 +69,11 @@ internal sealed class Forwarding(ReplicaOptions options, CurrentTree tree, Repli
     public void Clear() => _forward.Clear();
 
     // A command is written with the newest feature level that this member knows. During an upgrade the leader may be
-    // older, and would close the link. It knows the group's level, and sets the entry's level itself anyway. So this
-    // names a level that fits into the first byte.
-    private byte FirstByte(ReadOnlySpan<byte> command)
+    // older, and would close the link. It sets the entry's level itself anyway. So this names the floor.
+    private static byte FirstByte(ReadOnlySpan<byte> command)
     {
         Span<byte> first = [command[0]];
-        CommandCodec.SetLevel(first, Math.Min(tree.Machine.FeatureLevel, FeatureLevels.MultiStat));
+        CommandCodec.SetLevel(first, FeatureLevels.Floor);
         return first[0];
     }
 

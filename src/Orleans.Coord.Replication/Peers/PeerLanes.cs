@@ -30,10 +30,10 @@ internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> 
     /// <summary>Whether a large request in these frames is on its way to a member.</summary>
     public bool Carries(ReplicaId to, ClientFrames frames) => _senders.GetValueOrDefault(to)?.Carries(frames) == true;
 
-    /// <summary>Sends what must keep its order. Splits it if it is large and the member knows pieces.</summary>
-    public void SendInOrder(ReplicaId to, ReadOnlySpan<byte> envelope, bool knowsPieces, long nowMs)
+    /// <summary>Sends what must keep its order. Splits it if it is large.</summary>
+    public void SendInOrder(ReplicaId to, ReadOnlySpan<byte> envelope, long nowMs)
     {
-        if (!IsBusy(to) && (envelope.Length <= PieceSender.MaxWholeBytes || !knowsPieces))
+        if (!IsBusy(to) && envelope.Length <= PieceSender.MaxWholeBytes)
         {
             transport.Send(to, envelope);
         }
@@ -43,9 +43,7 @@ internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> 
         }
     }
 
-    /// <summary>
-    /// Does the same with a large envelope, which is released at the end. The member must know pieces.
-    /// </summary>
+    /// <summary>Does the same with a large envelope, which is released at the end.</summary>
     public void SendInPieces(ReplicaId to, LargeBytes envelope, long nowMs)
     {
         if (!_senders.TryGetValue(to, out PieceSender? sender))

@@ -1,5 +1,4 @@
 using Orleans.Coord.Consensus;
-using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
 
@@ -8,7 +7,6 @@ internal sealed class PeerLinks
 {
     private readonly ReplicaOptions _options;
     private readonly RaftNode _raft;
-    private readonly CurrentTree _tree;
     private readonly ReplicaTime _clock;
     private readonly IPeerTransport? _transport;
     private readonly PeerLanes? _lanes;
@@ -22,17 +20,14 @@ internal sealed class PeerLinks
 
     /// <param name="options">What the host decides.</param>
     /// <param name="raft">The consensus core.</param>
-    /// <param name="tree">The tree.</param>
     /// <param name="clock">The time.</param>
     /// <param name="tickets">Numbers for questions.</param>
     /// <param name="transport">The links to the other members; null for a group of one.</param>
     public PeerLinks(
-        ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, Tickets tickets,
-        IPeerTransport? transport)
+        ReplicaOptions options, RaftNode raft, ReplicaTime clock, Tickets tickets, IPeerTransport? transport)
     {
         _options = options;
         _raft = raft;
-        _tree = tree;
         _clock = clock;
         _transport = transport;
         _envelope = new Envelope(Envelope.LevelOf(options));
@@ -52,15 +47,9 @@ internal sealed class PeerLinks
     public void Send(ReplicaId to) => _transport!.Send(to, _envelope.Written);
 
     /// <summary>Sends the envelope that was begun last, after all that were sent in order before it.</summary>
-    public void SendInOrder(ReplicaId to) =>
-        _lanes!.SendInOrder(to, _envelope.Written, KnowsPieces(to), _clock.Now.MonotonicMs);
+    public void SendInOrder(ReplicaId to) => _lanes!.SendInOrder(to, _envelope.Written, _clock.Now.MonotonicMs);
 
-    /// <summary>Whether a member can put pieces together.</summary>
-    public bool KnowsPieces(ReplicaId member) => Envelope.KnowsPieces(_levels.GetValueOrDefault(member));
-
-    /// <summary>
-    /// Sends the envelope that was begun last, with a large command at its end, to a member that knows pieces.
-    /// </summary>
+    /// <summary>Sends the envelope that was begun last, with a large command at its end.</summary>
     public void SendInOrder(ReplicaId to, LargeBytes command) =>
         _lanes!.SendInPieces(to, command.Behind(_envelope.Written), _clock.Now.MonotonicMs);
 
@@ -73,12 +62,10 @@ internal sealed class PeerLinks
             return;
         }
 
-        // A member that is too old for the group must be able to read the entry that tells it so.
-        bool packs = Math.Min(_tree.Machine.FeatureLevel, FeatureLevelOf(message.To)) >= FeatureLevels.PackedEntries;
         ushort to = AddressedTenures.IsOrder(message)
             ? _raft.Configuration.TenureOf(message.To)
             : _askers[message.To.Value];
-        MessageCodec.Write(message, new AddressedTenures(_raft.Tenure, to).Begin(_envelope).Body, packs);
+        MessageCodec.Write(message, new AddressedTenures(_raft.Tenure, to).Begin(_envelope).Body, packs: true);
         if (message is Append or InstallSnapshot)
         {
             SendInOrder(message.To);

@@ -105,16 +105,6 @@ internal sealed class SessionWrites(
             return Refuse(ref request, CoordErrorCode.BadArguments);
         }
 
-        // Older levels apply lists of any size. Each member would run out of memory, and again at each restart.
-        if (tree.Machine.FeatureLevel < FeatureLevels.Lists
-            && WriteShape.ListBytes(request.Op, body, session.Identities.Encoded.Length) > CoordLimits.MaxWriteAclBytes
-            && !(request.Op == OpCode.Numbered && tree.Machine.HasRun(session.Id, body, out _)))
-        {
-            counters.RefusedCommands++;
-            session.Connection.Refused("its write has too many bytes of access control lists (MaxWriteAclBytes)");
-            return Refuse(ref request, CoordErrorCode.BadArguments);
-        }
-
         if (request.Op == OpCode.Reconfig && status.IsAlone && !tree.Machine.Ensemble.IsEmpty)
         {
             // Its data has a list of members from earlier, but it has no links.

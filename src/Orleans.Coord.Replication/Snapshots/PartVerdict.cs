@@ -1,5 +1,3 @@
-using Orleans.Coord.Tree;
-
 namespace Orleans.Coord.Replication;
 
 /// <summary>What became of a snapshot's part that was offered to the log.</summary>
@@ -13,7 +11,4 @@ public enum PartVerdict
 
     /// <summary>This member does not lead. Offer it to the leader.</summary>
     NotLeader,
-
-    /// <summary>Members of an older version could not follow; see <see cref="FeatureLevels.Restore"/>.</summary>
-    NotAgreed,
 }

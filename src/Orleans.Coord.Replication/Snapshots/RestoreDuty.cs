@@ -9,7 +9,7 @@ namespace Orleans.Coord.Replication;
 internal sealed class RestoreDuty(
     ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
     WriteBuffers buffers, ApplyResult lastResult, Administrators admins, PeerDisks disks, Proposals proposals,
-    FeatureAgreement features, ClientTable table, LocalSessions local, SessionLeases leases, Heartbeats heartbeats,
+    ClientTable table, LocalSessions local, SessionLeases leases, Heartbeats heartbeats,
     Authenticator authenticator)
 {
     // A caller offers the parts one after the other. If it stops in the middle, it has died.
@@ -47,11 +47,6 @@ internal sealed class RestoreDuty(
         if (!raft.Leads() || !status.CanServe)
         {
             return PartVerdict.NotLeader;
-        }
-
-        if (features.LevelToPropose() < FeatureLevels.Restore)
-        {
-            return PartVerdict.NotAgreed;
         }
 
         // The caller lives, even if slow disks hold its parts up.

@@ -138,11 +138,7 @@ internal sealed class SnapshotDuty(
     /// <summary>Entries go to the log.</summary>
     public void Logged(ReadOnlySpan<Entry> entries)
     {
-        if (tree.Machine.FeatureLevel >= FeatureLevels.PackedEntries)
-        {
-            log.AllowPacking();
-        }
-
+        log.AllowPacking();
         foreach (ref readonly Entry entry in entries)
         {
             counters.NoteEntry(entry.Payload.Length, raft.Leads());
@@ -370,7 +366,7 @@ internal sealed class SnapshotDuty(
         }
 
         raft.Compact(covered);
-        log.TrimTo(covered, tree.Machine.FeatureLevel >= FeatureLevels.Overwriting);
+        log.TrimTo(covered, mayOverwrite: true);
     }
 
     private bool IsDue()

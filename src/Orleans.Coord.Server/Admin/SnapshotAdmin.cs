@@ -193,8 +193,6 @@ internal sealed class SnapshotAdmin(
                     return null;
                 case PartVerdict.NotLeader:
                     return "This member is no longer the leader. Nothing was restored.";
-                case PartVerdict.NotAgreed:
-                    return "Some members run a version that cannot restore snapshots. Upgrade them first.";
                 default:
                     await Task.Delay(_pause, CancellationToken.None);
                     break;

@@ -17,7 +17,6 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
 {
     private const int FirstReminderMs = 5_000;
     private const int LongestReminderMs = 300_000;
-    private const int OldLevelMs = 60_000;
 
     private const string OldCopyAdvice =
         "Members refuse each other's data as old copies. Put the newest directories back. If all members were put back "
@@ -36,7 +35,6 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
     private RaftRole _role;
     private bool _toldStopped;
     private bool _toldFull;
-    private bool _toldLevel;
     private long _leaderSinceMs;
     private long _leaderlessSinceMs;
     private long _nextReminderMs;
@@ -138,13 +136,6 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
         {
             _toldFull = !_toldFull;
             LogTreeSize(replica.Machine);
-        }
-
-        if (!_toldLevel && LeaderForMs(nowMs) > OldLevelMs && replica.CanServe
-            && replica.Machine is { FeatureLevel: < FeatureLevels.Lists, LastTime: > 0 } old)
-        {
-            _toldLevel = true;
-            SiloLog.OldLevel(logger, old.FeatureLevel);
         }
 
         Expiries.AfterTurn(replica.Counters.Expiries, nowMs);

@@ -101,13 +101,6 @@ internal static partial class SiloLog
     public static partial void TreeHasRoom(ILogger logger);
 
     [LoggerMessage(
-        343, LogLevel.Warning,
-        "The group is still at feature level {Level}, which lacks some limits on writes. A hostile client can stall "
-        + "it. Upgrade or remove old and absent members, and remove Coord:FeatureLevel. The next write then raises "
-        + "the level")]
-    public static partial void OldLevel(ILogger logger, byte level);
-
-    [LoggerMessage(
         344, LogLevel.Warning,
         "Member {Member} has other values for {Settings} than this member. That is expected during a rolling change. "
         + "Otherwise, give all members the same values")]

@@ -62,11 +62,7 @@ internal sealed class MemberHost(
 
     public bool? IsLinkedTo(ReplicaId member) => null;
 
-    public ReplicaOptions Complete(ReplicaOptions options) =>
-        MemberKeeper.Complete(options) with
-        {
-            LevelOfHosts = () => Math.Max(FeatureLevels.MultiStat, _root.FeatureLevel),
-        };
+    public ReplicaOptions Complete(ReplicaOptions options) => options with { LevelOfHosts = () => _root.FeatureLevel };
 
     /// <exception cref="OtherDataException">The directory is not the one that the catalog has recorded.</exception>
     public IPeerTransport OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)

@@ -17,13 +17,7 @@ internal sealed class PlannerLoop(
     // Other programs may use many of the usual ports, but a search must end.
     private const int MostProbeRounds = 50;
 
-    // How long the planner keeps a request that has to wait, for a caller of 0.3.0, which gives up after 30 s.
-    private const int KeepRequestMs = 20_000;
-
     private readonly PlannerTimers _timers = new(settings.HealAfterMs);
-
-    // The last request that had to wait, and when it began to.
-    private (long Request, long SinceMs) _waiting;
 
     // Whether the last round could not store its reports.
     private bool _areUnstored;
@@ -144,7 +138,6 @@ internal sealed class PlannerLoop(
             bool isLocal = request.Path == GridZnodes.LocalRequest;
             if (isLocal && !(status.Silos.All(static silo => silo.TrustsLocalUser) && TrustsLocalUser(settings)))
             {
-                // The SDK of 0.3.0 knows this refusal by its first three words.
                 throw new GridRefusedException(
                     "Changing namespaces needs the same right as changing members. Pass the ensemble's key with "
                     + "--key FILE, or log in as the super user with --auth super:PASSWORD.")
@@ -169,12 +162,6 @@ internal sealed class PlannerLoop(
             // The default tree serves some seconds before its silos have joined Orleans, and only then do they report.
             int[] absent = e.Cause == RefusalCause.SilosAbsent ? FindAbsent(request, catalog, status, listed) : [];
             RefusalCause cause = e.Cause == RefusalCause.SilosAbsent && absent is [] ? RefusalCause.Invalid : e.Cause;
-            if (cause is RefusalCause.SilosAbsent or RefusalCause.NameHeld
-                && !GridZnodes.Read<GridRequest>(request.Data).Repeats && MayWait(answer.Request))
-            {
-                return;
-            }
-
             answer = answer with { Refusal = e.Message + NameAbsent(absent), Cause = cause };
             changes = [(request, GridZnodes.Write(answer))];
         }
@@ -195,13 +182,6 @@ internal sealed class PlannerLoop(
         bool hasMembers = Replication.Grid.Placement.CountOn(catalog, source) > 0;
         int[] emptied = hasMembers ? [.. catalog.Drained, source] : catalog.Drained;
         return [.. listed.Except(emptied).Where(id => status.Find(id) is null).Order()];
-    }
-
-    private bool MayWait(long request)
-    {
-        long now = Environment.TickCount64;
-        _waiting = _waiting.Request == request ? _waiting : (request, now);
-        return now - _waiting.SinceMs < KeepRequestMs;
     }
 
     private static string NameAbsent(int[] absent) => absent switch

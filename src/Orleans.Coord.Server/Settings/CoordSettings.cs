@@ -95,7 +95,8 @@ internal sealed partial record CoordSettings
     public long DiskReserveBytes { get; init; } = 64L << 20;
 
     [Setting(
-        "The highest feature level that this silo supports; see `docs/UPGRADING.md`. 0 means the newest that it knows",
+        "The highest feature level that this silo supports, 13 or more; see `docs/UPGRADING.md`. 0 means the newest "
+        + "that it knows",
         Min = 0, Max = FeatureLevels.IdsReturn)]
     public int FeatureLevel { get; init; }
 
@@ -136,6 +137,9 @@ internal sealed partial record CoordSettings
         Require(
             MinTimeout <= MaxTimeout, nameof(MinSessionTimeoutMs), MinTimeout.ToString(),
             $"at most MaxSessionTimeoutMs, which is {MaxTimeout}");
+        Require(
+            FeatureLevel is 0 or >= FeatureLevels.Floor, nameof(FeatureLevel), $"{FeatureLevel}",
+            $"0, or at least {FeatureLevels.Floor}. Silos no longer write at lower levels");
         ValidateCluster();
         ValidateAccess();
         ValidateAdmin();

@@ -10,6 +10,7 @@ internal static class RemovedSettings
     {
         ["AcceptKeyToken"] = "Remove it. The holder of the key logs in with TLS, and no token is accepted.",
         ["LargeRequestBytes"] = "Remove it. All requests share one budget, MaxLargeRequestsBytes.",
+        ["QuickHandOver"] = "Remove it. Behind a proxy, the time-out applies by itself.",
         ["WarmUp"] = "Remove it. The program needs no warm-up.",
     };
 

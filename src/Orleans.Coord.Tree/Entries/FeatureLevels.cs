@@ -71,8 +71,11 @@ public static class FeatureLevels
     internal const byte IdsReturn = 14;
 
     /// <summary>
-    /// The newest level that this version knows. It is no constant, because a constant's value is compiled into its
-    /// users and belongs to the released API.
+    /// The lowest level at which entries are written, because every member knows it. Lower ones occur only in stored
+    /// logs and snapshots.
     /// </summary>
+    public const byte Floor = MultiStat;
+
+    /// <summary>The newest level that this version knows.</summary>
     public static byte Latest => IdsReturn;
 }

@@ -48,14 +48,12 @@ internal sealed class KeeperNodes
         path.SequenceEqual("/keeper/feature_flags"u8) || path.SequenceEqual("/keeper/api_version"u8);
 
     /// <summary>Sets the flags to what this member serves.</summary>
-    public void Announce(byte level, ReadRules rules)
+    public void Announce(ReadRules rules)
     {
         Features served = Features.FilteredList | Features.MultiRead | Features.CheckNotExists
             | Features.CreateIfNotExists | Features.RemoveRecursive | Features.CheckStat | Features.PersistentWatches
             | Features.TryRemove | Features.ListWithStatAndData | Features.GetChildrenRecursive
-            | Features.CreateContainer
-            // ClickHouse reads a stat after each create2, also in a multi.
-            | (level >= FeatureLevels.MultiStat ? Features.CreateWithStats : Features.None)
+            | Features.CreateContainer | Features.CreateWithStats
             | (rules.HasTtl ? Features.CreateTtl : Features.None);
         _tree.ImportData(_features, (byte[])[(byte)((int)served >> 8), (byte)served], 0, default);
     }

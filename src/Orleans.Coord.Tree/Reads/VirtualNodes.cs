@@ -35,10 +35,9 @@ internal sealed class VirtualNodes
     /// <summary>The group has agreed to another feature level, or this member has other rules.</summary>
     public void Update()
     {
-        _keeper.Announce(_core.FeatureLevel, _core.ReadRules);
-        string numbered = _core.HasExtensions ? "numbered-writes 1\n" : "";
+        _keeper.Announce(_core.ReadRules);
         byte[] text = Encoding.ASCII.GetBytes(
-            $"orleans.coord 1\nfeature-level {(int)_core.FeatureLevel}\n{numbered}linearizable-reads 1\n"
+            $"orleans.coord 1\nfeature-level {(int)_core.FeatureLevel}\nnumbered-writes 1\nlinearizable-reads 1\n"
             + "change-history 1\nleadership-transfer 1\ntrace-context 1\nsession-end 1\nlock-turns 1\n"
             + "paged-lists 1\nreserve 1\ndisconnect-grace 1\n" + _core.ReadRules.About);
         _tree.ImportData(_about, text, _term, default);
@@ -57,5 +56,5 @@ internal sealed class VirtualNodes
     /// <summary>What reads see at a path: a znode, or a virtual one.</summary>
     public Znode? FindReadable(ReadOnlySpan<byte> path) =>
         path.SequenceEqual(AboutPath) ? _about
-        : _core.Tree.Find(path) ?? (_core.HasExtensions ? _keeper.Find(path) : null);
+        : _core.Tree.Find(path) ?? _keeper.Find(path);
 }

@@ -106,38 +106,6 @@ public static class WriteShape
         return (names, names > CoordLimits.MaxWriteNames ? long.MaxValue : bytes);
     }
 
-    /// <summary>
-    /// Estimates the bytes of a write's access control lists, with the caller's identities in place of each
-    /// <c>auth</c>. A list that equals the one before counts once.
-    /// </summary>
-    /// <param name="op">The operation on the wire.</param>
-    /// <param name="body">Its body.</param>
-    /// <param name="identityBytes">The size of the caller's identities.</param>
-    public static long ListBytes(OpCode op, ReadOnlySpan<byte> body, int identityBytes)
-    {
-        var reader = new JuteReader(body);
-        op = op == OpCode.Numbered ? WrappedRequest.Read(op, ref reader).Op : op;
-        if (op != OpCode.Multi)
-        {
-            return Expanded(ListOf(op, reader), identityBytes);
-        }
-
-        long bytes = 0;
-        ReadOnlySpan<byte> previous = default;
-        while (MultiHeader.TryReadNext(ref reader, out OpCode part) && Operation.Of(part).MayStandInMulti)
-        {
-            ReadOnlySpan<byte> list = ListOf(part, reader);
-            bytes += list.SequenceEqual(previous) ? 0 : Expanded(list, identityBytes);
-            previous = list.IsEmpty || list.SequenceEqual(AclRules.OpenEncoded) ? previous : list;
-            if (!MultiHeader.Skip(part, ref reader))
-            {
-                break;
-            }
-        }
-
-        return bytes;
-    }
-
     /// <summary>Whether a write is a setACL.</summary>
     /// <param name="op">The operation on the wire.</param>
     /// <param name="body">Its body.</param>
@@ -270,9 +238,6 @@ public static class WriteShape
 
         return true;
     }
-
-    private static long Expanded(ReadOnlySpan<byte> list, int identityBytes) =>
-        list.Length + ((long)list.Count(AuthScheme) * identityBytes);
 
     // A header, mostly a stat, and for a create its path with a sequence number.
     private static long AnswerBytes(OpCode op, ReadOnlySpan<byte> path)

@@ -67,7 +67,6 @@ public sealed class CatalogEditorTests
         var cluster = new TestCluster("", "", "") { SiloBytes = 9 * TestCluster.Share };
         GridRequest portless = _create with { Port = Space.NoPort };
         GridRequest add = new(GridAction.Port, "b");
-        Assert.Contains("Silo 1 runs 0.2.0", cluster.Refusal(portless), StringComparison.Ordinal);
         Catalog catalog = Apply(Catalog.Empty, portless with { Name = "gone" });
         catalog = Apply(Apply(catalog, new(GridAction.Delete, "gone")), portless with { Stripes = 2 });
         catalog = Apply(catalog, portless with { Name = "c" });
@@ -233,7 +232,7 @@ public sealed class CatalogEditorTests
         cluster.Settle();
         cluster.Ask(new(GridAction.Move, "a", Silo: 1));
         Assert.Equal(
-            GridZnodes.Write(cluster.Catalog),
+            GridZnodes.Write(cluster.Catalog.With(cluster.Catalog.Find("a")! with { FirstZxid = null })),
             GridZnodes.Write(GridZnodes.Read<Catalog>(Encoding.UTF8.GetBytes(Stored))));
     }
 

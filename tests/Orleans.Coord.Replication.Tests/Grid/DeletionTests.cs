@@ -12,7 +12,6 @@ public sealed class DeletionTests
 
     public DeletionTests() => _cluster.EditSilo = silo => silo with
     {
-        OpensPorts = true,
         SweptUpTo = _cluster.Catalog.Deleted.LastOrDefault(),
         Ended =
         [
@@ -94,17 +93,6 @@ public sealed class DeletionTests
         _cluster.Create("a");
 
         Assert.Equal(_cluster.Now.ToUnixTimeMilliseconds() * 1000, FirstZxid);
-    }
-
-    [Fact]
-    public void Founders_beside_a_silo_of_an_older_release_all_begin_empty()
-    {
-        Func<SiloReport, SiloReport> newer = _cluster.EditSilo;
-        _cluster.EditSilo = silo => silo.Id == 2 ? silo : newer(silo);
-
-        _cluster.Create("a");
-
-        Assert.Null(_cluster.Catalog.Find("a")!.FirstZxid);
     }
 
     [Theory]

@@ -24,7 +24,7 @@ internal sealed class TestCluster(params string[] zones)
     /// <summary>Changes a report. By default the first voter that is present leads, and all is committed.</summary>
     public Func<MemberStatus, MemberStatus> Edit { get; set; } = static report => report;
 
-    /// <summary>Changes a silo's report. By default it is that of an older release.</summary>
+    /// <summary>Changes a silo's report. By default it is done with each deleted namespace.</summary>
     public Func<SiloReport, SiloReport> EditSilo { get; set; } = static report => report;
 
     public DateTimeOffset Now { get; set; } = new(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
@@ -39,7 +39,8 @@ internal sealed class TestCluster(params string[] zones)
                    where member.Silo == id
                    select Edit(Report(space, member)),
             ],
-            [])).Select(EditSilo),
+            [],
+            Ended: [.. from ended in Catalog.Tombstones ?? [] select new EndReport(ended.Id)])).Select(EditSilo),
     ]);
 
     public Planner Planner => new(Catalog, Status, Gone);

@@ -27,7 +27,7 @@ internal sealed class PartsOfOne : IPeerTransport
         Status = new ReplicaStatus(Raft, isAlone: false);
         Lag = new Lag(Tree, Clock);
         var pace = new GroupPace(Options, Raft, Tree, Clock, Status, Counters, Lag);
-        Links = new PeerLinks(Options, Raft, Tree, Clock, Tickets, this);
+        Links = new PeerLinks(Options, Raft, Clock, Tickets, this);
         Table = new ClientTable(Options, Tree, Clock, new WriteWindow(1, pace), new ReplyRoom(new ClientBudgets(0, 0)));
     }
 

@@ -17,7 +17,7 @@ public sealed class PeerPartsTests
             envelope.Begin(kind).WriteLong(-5).Write([1, 2, 3]);
             Assert.True(Envelope.TryRead(
                 envelope.Written.ToArray(), out EnvelopeKind read, out byte level, out ReadOnlyMemory<byte> body));
-            Assert.Equal((kind, (byte)5, true), (read, Envelope.FeatureLevel(level), Envelope.KnowsPieces(level)));
+            Assert.Equal((kind, (byte)5), (read, Envelope.FeatureLevel(level)));
             Assert.Equal(-5, BinaryPrimitives.ReadInt64BigEndian(body.Span));
             Assert.Equal([1, 2, 3], body[8..].ToArray());
         }
@@ -42,7 +42,7 @@ public sealed class PeerPartsTests
     public void Writes_of_a_turn_are_forwarded_to_the_leader_in_their_order()
     {
         PartsOfOne parts = PartsOfOne.Follower();
-        var forwarding = new Forwarding(parts.Options, parts.Tree, parts.Status, parts.Links);
+        var forwarding = new Forwarding(parts.Options, parts.Status, parts.Links);
         Assert.True(forwarding.TryForward([1]));
         Assert.True(forwarding.TryForward([2, 2]));
         Assert.Empty(parts.Sent);
@@ -50,9 +50,9 @@ public sealed class PeerPartsTests
         (ReplicaId to, byte[] bytes) = Assert.Single(parts.Sent);
         var reader = new JuteReader(bytes.AsSpan(2));
         Assert.Equal((PartsOfOne.Other, (byte)EnvelopeKind.Forward), (to, bytes[0]));
-        // The upper half of a command's first byte is the group's feature level, which is 1 here.
-        Assert.Equal([0x11], reader.ReadBuffer().ToArray());
-        Assert.Equal([0x12, 2], reader.ReadBuffer().ToArray());
+        // The upper half of a command's first byte is a feature level, the floor.
+        Assert.Equal([0xD1], reader.ReadBuffer().ToArray());
+        Assert.Equal([0xD2, 2], reader.ReadBuffer().ToArray());
         Assert.True(reader.Rest.IsEmpty);
     }
 
@@ -60,7 +60,7 @@ public sealed class PeerPartsTests
     public void Nothing_is_forwarded_to_nobody_or_to_oneself()
     {
         PartsOfOne parts = PartsOfOne.Follower();
-        var forwarding = new Forwarding(parts.Options, parts.Tree, parts.Status, parts.Links);
+        var forwarding = new Forwarding(parts.Options, parts.Status, parts.Links);
         parts.Status.Leader = ReplicaId.None;
         Assert.False(forwarding.TryForward([1]));
         parts.Status.Leader = PartsOfOne.Me;
@@ -71,7 +71,7 @@ public sealed class PeerPartsTests
     public void What_a_turn_forwards_is_bounded_and_a_new_leader_gets_none_of_the_old_ones()
     {
         PartsOfOne parts = PartsOfOne.Follower();
-        var forwarding = new Forwarding(parts.Options, parts.Tree, parts.Status, parts.Links);
+        var forwarding = new Forwarding(parts.Options, parts.Status, parts.Links);
         byte[] large = new byte[1 << 20];
         int taken = 0;
         while (forwarding.TryForward(large))
@@ -116,7 +116,7 @@ public sealed class PeerPartsTests
     {
         PartsOfOne parts = PartsOfOne.Leader();
         var features = new FeatureAgreement(parts.Options, parts.Raft, parts.Tree, parts.Links);
-        Assert.Equal(parts.Tree.Machine.FeatureLevel, features.LevelToPropose());
+        Assert.Equal(Tree.FeatureLevels.Floor, features.LevelToPropose());
         features.BeginTerm();
 
         // A group without a past waits for nobody.

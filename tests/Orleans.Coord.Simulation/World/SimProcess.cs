@@ -60,7 +60,6 @@ internal sealed class SimProcess : ILogStoreObserver, IPeerTransport, IPeerMemor
             var id = new ReplicaId((byte)member.Id);
             ReplicaOptions usual = world.Options.ReplicaOptions(id, voters, world.NewSecret());
             ReplicaOptions options = world.IsStrained ? SimStrain.Add(usual, world.Seed) : usual;
-            options = world.Space is null ? options : MemberKeeper.Complete(options);
             Budgets = options.Budgets!;
             Replica = Replica.Open(
                 options with { PeerMemory = this },

@@ -146,8 +146,7 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
             IEnumerable<string> refusals = settings.Servers.Select(
                 (server, i) => $"{server} {ofKey[i] ?? states[i] ?? "starts no session"}");
             return new(
-                $"No server takes --key: {string.Join("; ", refusals)}. It must be the key of these members. Silos of "
-                + "0.2.0 take it only from the coord of their own release.",
+                $"No server takes --key: {string.Join("; ", refusals)}. It must be the key of these members.",
                 ExitCode.Denied);
         }
 

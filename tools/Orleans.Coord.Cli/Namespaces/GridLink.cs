@@ -87,7 +87,7 @@ internal static class GridLink
         CoordClient client = await context.Link.OpenAsync(context.Cancellation);
         // The planner may have to wait for a silo that has just died, and so may another operator's request.
         TimeSpan patience = context.Link.Settings.Timeout * 3;
-        byte[] json = GridZnodes.Write(request with { Repeats = true });
+        byte[] json = GridZnodes.Write(request);
         try
         {
             if (await PlannerRequests.RepeatAsync(SubmitOnceAsync, patience, TimeProvider.System, context.Cancellation)

@@ -139,7 +139,7 @@ internal sealed class NamespaceCreateCommand : CliCommand
     internal static string? Pending(Space space, GridStatus status) =>
         status.StateOf(space) != NamespaceState.Healthy ? $"not all members of {space.Name} serve yet"
         : space.Port == Space.NoPort ? null
-        : Array.Find(status.Silos, silo => silo.OpensPorts != false && !silo.OpenPorts.Contains(space.Port))
+        : Array.Find(status.Silos, silo => silo.OpensPorts && !silo.OpenPorts.Contains(space.Port))
             is { } closed
             ? $"silo {closed.Id} does not listen for {space.Name} yet"
         : null;

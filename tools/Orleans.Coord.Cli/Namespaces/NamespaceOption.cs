@@ -68,18 +68,11 @@ internal static class NamespaceOption
             }
         }
 
-        NamespaceDirectory directory = await ReadDirectoryAsync(settings, cancellation);
+        await using var link = new Link(settings.OfCluster());
+        NamespaceDirectory directory = await link.AskAsync(NamespaceDirectory.ReadAsync, cancellation);
         return directory.Find(name) is not null ? located
             : directory.StripesOf(name).Length > 0 ? throw IsPool(name)
             : throw new CliException(CatalogEditor.Unknown(name).Message);
-    }
-
-    /// <summary>Reads the cluster's namespaces in a session of its own.</summary>
-    public static async Task<NamespaceDirectory> ReadDirectoryAsync(
-        ConnectionSettings settings, CancellationToken cancellation)
-    {
-        await using var link = new Link(settings.OfCluster());
-        return await link.AskAsync(NamespaceDirectory.ReadAsync, cancellation);
     }
 
     /// <summary>The refusal of a pool's name where one tree is needed.</summary>

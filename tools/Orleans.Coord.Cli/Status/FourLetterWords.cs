@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Authentication;
@@ -28,14 +27,9 @@ internal static class FourLetterWords
         {
             using Socket socket = await Dialling.ConnectAsync(server.Host, server.Port, limit.Token);
             await using Stream stream = await EncryptAsync(new NetworkStream(socket), settings, server, limit.Token);
-            if (settings is { IsInNamespace: true, Namespace: { } name }
-                && !await ChooseAsync(stream, name, limit.Token))
+            if (settings is { IsInNamespace: true, Namespace: { } name })
             {
-                // A silo of 0.2.0 serves a namespace only on the namespace's port.
-                NamespaceDirectory directory = await NamespaceOption.ReadDirectoryAsync(settings, limit.Token);
-                return directory.Locate(name, new DnsEndPoint(server.Host, server.Port)) is { } own
-                    ? await AskAsync(settings.OfCluster(), server with { Port = own.Port }, word, cancellation)
-                    : throw NoNamespace(name);
+                await ChooseAsync(stream, name, limit.Token);
             }
 
             await stream.WriteAsync(Encoding.ASCII.GetBytes(word), limit.Token);
@@ -47,10 +41,6 @@ internal static class FourLetterWords
         catch (OperationCanceledException) when (!cancellation.IsCancellationRequested)
         {
             throw new IOException("does not answer");
-        }
-        catch (CliException e)
-        {
-            throw new IOException("hangs up", e);
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.ConnectionRefused)
         {
@@ -64,8 +54,7 @@ internal static class FourLetterWords
         }
     }
 
-    // Returns false if the server hangs up.
-    private static async Task<bool> ChooseAsync(Stream stream, string name, CancellationToken cancellation)
+    private static async Task ChooseAsync(Stream stream, string name, CancellationToken cancellation)
     {
         byte[] answer = new byte[NamespaceRequest.AnswerBytes];
         await stream.WriteAsync(new NamespaceRequest(name).ToBytes(), cancellation);
@@ -73,12 +62,15 @@ internal static class FourLetterWords
         {
             await stream.ReadExactlyAsync(answer, cancellation);
         }
-        catch (IOException)
+        catch (IOException e)
         {
-            return false;
+            throw new IOException("hangs up", e);
         }
 
-        return NamespaceRequest.ReadAnswer(answer) == NamespaceAnswer.Chosen ? true : throw NoNamespace(name);
+        if (NamespaceRequest.ReadAnswer(answer) != NamespaceAnswer.Chosen)
+        {
+            throw NoNamespace(name);
+        }
     }
 
     private static UnansweredException NoNamespace(string name) =>

@@ -47,7 +47,7 @@ internal static class StatusChecks
         {
             yield return new(
                 Severity.Warning, $"{server.Server} answers neither srvr nor mntr: its health is not known.",
-                "Allow these words: 4lw.commands.whitelist on ZooKeeper, Coord:FourLetterWords on an older silo.");
+                "Allow these words: 4lw.commands.whitelist on ZooKeeper, Coord:FourLetterWords on a silo.");
         }
         else if (server is { IsSilo: true, Report: null, Figures.Count: 0 })
         {

@@ -133,14 +133,13 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
         }
 
         int lost = here.Asked.Id;
-        if (!Replaces || named is null || members.Any(static member => member.Heard is null))
+        if (!Replaces || named is null)
         {
-            // An older release does not say whether it still hears that member.
             string forClients = clients.Length > 0 ? clients : "PORT";
             string replace = $"{lost} {own with { Id = fresh }} --clients {forClients}";
             Tell(replace, (log, text) => DataIsMissing(log, lost, text));
         }
-        else if (Array.Find(members, member => member.Heard!.Contains(lost)) is { } witness)
+        else if (Array.Find(members, member => member.Heard.Contains(lost)) is { } witness)
         {
             Tell($"member {witness.Id} still hears member {lost}, whose address this silo has", Waits);
         }

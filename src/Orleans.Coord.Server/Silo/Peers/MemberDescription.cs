@@ -16,7 +16,7 @@ internal sealed record MemberDescription(
     int Id, string Name, string List, string Voters, int[] Founders, int[] Met, int[] Removed, string Config)
 {
     /// <summary>The members that it has a link with, in either direction. Null before 0.4.0.</summary>
-    public int[]? Heard { get; init; }
+    public int[] Heard { get; init; } = [];
 
     /// <summary>The incarnation of each data directory that it knows. Null before 0.4.0.</summary>
     public Dictionary<int, ulong>? Incarnations { get; init; }

@@ -316,7 +316,10 @@ internal sealed class ReplicaHost : IAsyncDisposable
             MaxOfSession = settings.MaxSessionWatches,
             MaxBytes = settings.MaxWatchBytes,
         },
-        FeatureLevel = settings.FeatureLevel == 0 ? FeatureLevels.Latest : (byte)settings.FeatureLevel,
+        // A store's head may name a level below the floor.
+            FeatureLevel = settings.FeatureLevel == 0
+                ? FeatureLevels.Latest
+                : Math.Max(FeatureLevels.Floor, (byte)settings.FeatureLevel),
     };
 
     /// <summary>The length of a replica's tick, in milliseconds.</summary>

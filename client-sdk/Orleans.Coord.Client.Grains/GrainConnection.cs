@@ -91,6 +91,7 @@ internal sealed class GrainConnection : IDisposable
         // The session outlives the call that created it, and a silo may refuse that call's values. The caller's own
         // flow keeps them.
         RequestContext.Clear();
+        CoordCalls.LeaveTrace();
         RequestContext.Set(CallerCredentials.SecretKey, Guid.NewGuid());
         Task receiving = Task.CompletedTask;
         CancellationTokenSource? broken = null;

@@ -46,6 +46,8 @@ public static class CoordSiloBuilderExtensions
             services.GetRequiredService<IClusterMembershipService>(), homes) { Own = replicas });
         silo.Services.AddSingleton<CallerSessions>();
         silo.AddIncomingGrainCallFilter<CallGuard>();
+        // First, so that it comes before the filter that makes spans.
+        silo.Services.Insert(0, ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, UntracedCalls>());
         var connections = new SiloConnections();
         silo.Services.AddSingleton(connections);
         silo.Services.PostConfigure<SiloConnectionOptions>(connections.Watch);

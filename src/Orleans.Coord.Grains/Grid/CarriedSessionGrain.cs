@@ -7,6 +7,7 @@ using Orleans.Concurrency;
 using Orleans.Coord.Grains.Owner;
 using Orleans.Coord.Grains.Placement;
 using Orleans.GrainDirectory;
+using Orleans.Placement;
 
 namespace Orleans.Coord.Grains.Grid;
 
@@ -28,10 +29,12 @@ internal interface ICarriedSessionGrain : IGrainWithIntegerKey
 
     /// <summary>Passes on the client's bytes. None mean that it has closed its half of the connection.</summary>
     [Alias("Send")]
+    [ResponseTimeout("00:00:30")]
     Task SendAsync([Immutable] byte[] bytes);
 
     /// <summary>The member's next bytes; empty if none came for a while, null once it has closed.</summary>
     [Alias("Receive")]
+    [ResponseTimeout("00:00:30")]
     Task<byte[]?> ReceiveAsync();
 
     /// <summary>Ends the connection. The session lives until it expires.</summary>
@@ -49,12 +52,14 @@ internal interface ICarriedSessionGrain : IGrainWithIntegerKey
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
 [SuppressMessage("Usage", "CA2213", Justification = "The token source has no timer, and its callbacks run later.")]
+[GrainType("carriedsession")]
+[Immovable]
 internal sealed class CarriedSessionGrain(IGrainContext context)
     : IGrainBase, ICarriedSessionGrain, IIncomingGrainCallFilter, IDisposable
 {
     private const int MaxBatchBytes = 64 << 10;
 
-    // Well below Orleans' time limit for a call.
+    // Well below the call's time limit. That limit is our own, because the application may have set a short one.
     private static readonly TimeSpan _longestWait = TimeSpan.FromSeconds(10);
 
     private static readonly PipeOptions _options = new(

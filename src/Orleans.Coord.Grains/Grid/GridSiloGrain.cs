@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Grains.Placement;
 using Orleans.GrainDirectory;
+using Orleans.Placement;
 
 namespace Orleans.Coord.Grains.Grid;
 
@@ -27,6 +28,8 @@ internal interface IGridSiloGrain : IGrainWithIntegerKey
 /// <summary>Passes the planner's calls to its silo.</summary>
 [PinnedPlacement]
 [GrainDirectory(EchoDirectory.Name)]
+[GrainType("gridsilo")]
+[Immovable]
 internal sealed class GridSiloGrain(IGrainContext context) : IGrainBase, IGridSiloGrain, IIncomingGrainCallFilter
 {
     private readonly IGridSilo? _silo = context.ActivationServices.GetService<IGridSilo>();

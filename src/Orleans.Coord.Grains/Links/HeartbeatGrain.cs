@@ -3,6 +3,7 @@ using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Jute;
 using Orleans.GrainDirectory;
+using Orleans.Placement;
 
 namespace Orleans.Coord.Grains.Links;
 
@@ -30,6 +31,7 @@ internal interface IHeartbeatGrain : IGrainWithIntegerKey
 [GrainType(Name)]
 [PinnedPlacement]
 [GrainDirectory(EchoDirectory.Name)]
+[Immovable]
 internal sealed class HeartbeatGrain(IGrainContext context) : IGrainBase, IHeartbeatGrain, IIncomingGrainCallFilter
 {
     /// <summary>The name of this class in a silo's manifest.</summary>

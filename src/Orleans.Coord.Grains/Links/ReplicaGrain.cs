@@ -4,6 +4,7 @@ using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.GrainDirectory;
+using Orleans.Placement;
 
 namespace Orleans.Coord.Grains.Links;
 
@@ -11,6 +12,8 @@ namespace Orleans.Coord.Grains.Links;
 [PinnedPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [KeepAlive]
+[GrainType("replica")]
+[Immovable]
 internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas)
     : IGrainBase, INamespaceReplicaGrain, IIncomingGrainCallFilter
 {

@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Grains.Grid;
 using Orleans.GrainDirectory;
 using Orleans.Metadata;
+using Orleans.Placement;
 
 namespace Orleans.Coord.Grains.Placement;
 
@@ -24,6 +25,7 @@ internal interface IMemberIdGrain : IGrainWithStringKey
 [GrainType(TypeName)]
 [AddressedPlacement]
 [GrainDirectory(EchoDirectory.Name)]
+[Immovable]
 internal sealed class MemberIdGrain(IGrainContext context, LocalReplicas replicas)
     : IGrainBase, IMemberIdGrain, IIncomingGrainCallFilter
 {

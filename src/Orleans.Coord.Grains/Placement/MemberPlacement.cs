@@ -55,10 +55,10 @@ internal sealed class MemberPlacementDirector(MemberHomes homes) : IPlacementDir
 /// <param name="services">Those of the silo. They are asked late, because Orleans' own need this object.</param>
 internal sealed class MemberHomes(IServiceProvider services)
 {
-    private static readonly GrainType _znode = GrainType.Create("znode");
-    private static readonly GrainType _batch = GrainType.Create("znodebatch");
-    private static readonly GrainType _watch = GrainType.Create("znodewatch");
-    private static readonly GrainType _connection = GrainType.Create("session");
+    private static readonly GrainType _znode = GrainType.Create("coord.znode");
+    private static readonly GrainType _batch = GrainType.Create("coord.znodebatch");
+    private static readonly GrainType _watch = GrainType.Create("coord.znodewatch");
+    private static readonly GrainType _connection = GrainType.Create("coord.session");
     private static readonly GrainType _session = GrainType.Create(ClientSessionGrain.TypeName);
 
     private IGridSilo? Grid => field ??= services.GetService<IGridSilo>();

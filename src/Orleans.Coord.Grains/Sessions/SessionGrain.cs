@@ -18,6 +18,8 @@ namespace Orleans.Coord.Grains.Sessions;
 [PreferLocalPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
+[GrainType("coord.session")]
+[Immovable]
 internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, IDisposable
 {
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.

@@ -11,6 +11,7 @@ namespace Orleans.Coord.Grains.Znodes;
 [Reentrant]
 [Immovable]
 [CollectionAgeLimit(Minutes = 2)]
+[GrainType("coord.znodebatch")]
 internal sealed class ZnodeBatchGrain(IGrainContext context, CallerSessions callers, LocalReplicas replicas)
     : IGrainBase, IZnodeBatchGrain, ICountedGrain, IDisposable
 {

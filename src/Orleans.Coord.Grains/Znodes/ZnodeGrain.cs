@@ -10,6 +10,7 @@ namespace Orleans.Coord.Grains.Znodes;
 [Reentrant]
 [Immovable]
 [CollectionAgeLimit(Minutes = 2)]
+[GrainType("coord.znode")]
 internal sealed class ZnodeGrain : IGrainBase, IZnodeGrain, ICountedGrain, IDisposable
 {
     // A grain keeps its path twice.

@@ -12,6 +12,8 @@ namespace Orleans.Coord.Grains.Znodes;
 [PreferLocalPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [CollectionAgeLimit(Minutes = 2)]
+[GrainType("coord.znodewatch")]
+[Immovable]
 internal sealed class ZnodeWatchGrain(IGrainContext context, CallerSessions callers, LocalReplicas replicas)
     : IGrainBase, IZnodeWatchGrain, ICountedGrain, IDisposable
 {

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.SiloHost;
 
@@ -12,7 +11,7 @@ internal sealed partial record JavaProperty(string File, long Line, string Key, 
     public static List<JavaProperty> ReadAll(string file)
     {
         List<JavaProperty> all = [];
-        using InputText text = InputText.Open(file);
+        using var text = new InputText(InputText.OpenFile(file), file);
         while (text.ReadLine()?.TrimStart() is { } line)
         {
             if (line.Length == 0 || line[0] is '#' or '!')

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.SiloHost;
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Orleans.Coord.Tree;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.SiloHost;
 

@@ -80,7 +80,7 @@ public sealed class FilesTests : IAsyncLifetime
 
             string said = await RunAsync(ExitCode.Failed, "load", file, "--overwrite");
 
-            Assert.Contains($"{file}, line 3: ", said, StringComparison.Ordinal);
+            Assert.Contains(cause == "not valid UTF-8" ? $"{file}: " : $"{file}, line 3: ", said, StringComparison.Ordinal);
             Assert.Contains(cause, said, StringComparison.Ordinal);
         }
 
@@ -162,7 +162,7 @@ public sealed class FilesTests : IAsyncLifetime
 
         Assert.Equal(["C:\\temp", "grüße"], [await DataAsync("/s"), await DataAsync("/t")]);
         _coord.Input = Encoding.Latin1.GetBytes("set /t größe");
-        Assert.Contains("line 1: this is not valid UTF-8", await RunAsync(ExitCode.Failed, "shell"));
+        Assert.Contains("this is not valid UTF-8", await RunAsync(ExitCode.Failed, "shell"));
         Assert.Null(await _client.ExistsAsync("/never"));
     }
 

@@ -71,7 +71,7 @@ internal sealed record NewData(string[] Folders, ReplicaId[] Members)
     private static ReplicaId[] Parse(string list)
     {
         var voters = new List<ReplicaId>();
-        foreach (string part in Wal.InputList.Split(list).DefaultIfEmpty(list))
+        foreach (string part in InputList.Split(list).DefaultIfEmpty(list))
         {
             voters.Add(byte.TryParse(part, out byte id) && id > 0
                 ? new ReplicaId(id)

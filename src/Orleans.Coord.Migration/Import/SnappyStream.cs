@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using Orleans.Coord.Wal;
 using Snappier;
 
 namespace Orleans.Coord.Migration.Import;

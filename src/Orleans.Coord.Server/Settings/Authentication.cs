@@ -2,7 +2,6 @@ using System.Reflection;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server;
 

@@ -55,7 +55,7 @@ internal sealed partial record CoordSettings
         _ = new PrincipalRules(Kerberos, Kerberos.Realm);
         string[] attributes = ["CN", "OU", "O", "L", "ST", "C", "DC", "UID", "STREET"];
         Require(
-            Wal.InputList.Split(ClientTls.Identity).All(
+            InputList.Split(ClientTls.Identity).All(
                 name => attributes.Contains(name, StringComparer.OrdinalIgnoreCase)),
             "ClientTls:Identity", ClientTls.Identity, $"empty, or some of {string.Join(", ", attributes)}");
         Require(

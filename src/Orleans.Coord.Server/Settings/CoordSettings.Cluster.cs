@@ -121,7 +121,7 @@ internal sealed partial record CoordSettings
     // Text that is not a number reads as 0, which is not an id.
     internal IReadOnlyList<ReplicaId> VoterIds => string.IsNullOrWhiteSpace(Voters)
         ? [Replica]
-        : [.. Wal.InputList.Split(Voters).DefaultIfEmpty()
+        : [.. InputList.Split(Voters).DefaultIfEmpty()
             .Select(id => new ReplicaId(byte.TryParse(id, out byte value) ? value : (byte)0))];
 
     // Whether the Orleans host links this silo's replica to others.

@@ -98,7 +98,7 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
 
         try
         {
-            return Parse(Wal.InputText.ReadAll(file), $"Setting Coord:EnsembleKeyFile is '{file}', whose text");
+            return Parse(InputText.ReadAll(file), $"Setting Coord:EnsembleKeyFile is '{file}', whose text");
         }
         catch (IOException e)
         {

@@ -65,18 +65,17 @@ internal static class SettingNames
             && (foreign.Length > 1 || foreign.Any(static key => _lists.Any(list => Same(list, key)))));
         foreach (string section in foreign)
         {
-            string place = file.PlaceOf(section);
             if (_settings.Contains(section) && isOurs)
             {
-                throw new StartupException($"{place}: {Outside(section)}");
+                throw new StartupException($"{file.Name}: {Outside(section)}");
             }
 
             if (IsLikeSection(section) && file.GetChildKeys([], section).Any(_settings.Contains))
             {
-                throw new StartupException($"{place}: there is no section {section}. Did you mean Coord?");
+                throw new StartupException($"{file.Name}: there is no section {section}. Did you mean Coord?");
             }
 
-            warn($"{place}: {section} is ignored, because it is outside the sections Coord and Logging."
+            warn($"{file.Name}: {section} is ignored, because it is outside the sections Coord and Logging."
                 + (_settings.Contains(section) ? " If it is for this silo, move it into \"Coord\": { … }." : ""));
         }
     }

@@ -1,6 +1,5 @@
 using System.Reflection;
 using Microsoft.Extensions.Configuration;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server;
 
@@ -124,7 +123,7 @@ internal static class SettingsLoader
         }
     }
 
-    // Each refusal begins with "Setting NAME". If that setting comes from the file, this adds its line.
+    // Each refusal begins with "Setting NAME". If that setting comes from the file, this adds the file's name.
     private static T WithPlace<T>(IConfiguration configuration, Func<T> check)
     {
         try
@@ -135,7 +134,7 @@ internal static class SettingsLoader
             && (configuration as IConfigurationRoot)?.Providers.LastOrDefault(
                 source => source.TryGet(name, out _) || source.GetChildKeys([], name).Any()) is SettingsFile file)
         {
-            throw new StartupException($"{file.PlaceOf(name)}: {e.Message}", e);
+            throw new StartupException($"{file.Name}: {e.Message}", e);
         }
     }
 

@@ -179,7 +179,7 @@ internal sealed class AdminLink : IDisposable
     {
         try
         {
-            return Wal.InputText.ReadAll(file).Trim();
+            return InputText.ReadAll(file).Trim();
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

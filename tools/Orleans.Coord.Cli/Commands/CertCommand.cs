@@ -69,7 +69,7 @@ internal sealed class CertCommand : CliCommand
         List<string> made = [];
         foreach (string names in context.Get(_names)!)
         {
-            string[] all = Wal.InputList.Split(names);
+            string[] all = InputList.Split(names);
             made.Add(Issue(folder, authority, all, days, context.Get(_client)));
         }
 

@@ -50,7 +50,7 @@ internal sealed class EditCommand : CliCommand
         // An editor may add a byte order mark, or change the line ends or the encoding. That is not part of the edit.
         byte[] edited = text.AsSpan().ContainsAny('\r', '\uFEFF')
             ? await File.ReadAllBytesAsync(file, context.Cancellation)
-            : System.Text.Encoding.UTF8.GetBytes(Wal.InputText.ReadAll(file));
+            : System.Text.Encoding.UTF8.GetBytes(InputText.ReadAll(file));
         // Editors end the last line. If the data had no line break at the end, it is removed again.
         ReadOnlyMemory<byte> data = !text.EndsWith('\n') && edited is [.., (byte)'\n'] ? edited.AsMemory(..^1) : edited;
         if (data.Span.SequenceEqual(node.Data.Span))

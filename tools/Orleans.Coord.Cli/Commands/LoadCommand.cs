@@ -1,5 +1,7 @@
+using System.Buffers;
 using System.CommandLine;
-using Orleans.Coord.Wal;
+using System.IO.Compression;
+using System.IO.Pipelines;
 
 namespace Orleans.Coord.Cli;
 
@@ -95,9 +97,12 @@ internal sealed class LoadCommand : CliCommand
 
         try
         {
-            using Stream stored = file == "-" ? context.Terminal.OpenInput() : InputBytes.OpenFile(file);
-            using var input = InputBytes.Unpack(stored, name);
-            if (TarDump.IsTar(input))
+            using Stream stored = file == "-" ? context.Terminal.OpenInput() : InputText.OpenFile(file);
+            using Stream raw = Peek(stored, out byte[] start);
+            using Stream input = start is [0x1f, 0x8b, ..]
+                ? Peek(new GZipStream(raw, CompressionMode.Decompress), out start)
+                : raw;
+            if (TarDump.IsTar(start))
             {
                 TarDump.Read(input, name, tree, Step);
                 return;
@@ -114,5 +119,22 @@ internal sealed class LoadCommand : CliCommand
         {
             throw new CliException($"{e.Message} Nothing was changed.");
         }
+        catch (InvalidDataException)
+        {
+            // .NET notices a missing end only with UseStrictValidation, which Directory.Build.props sets.
+            throw new CliException(
+                $"{name}: it is compressed with gzip, but damaged or cut short. Nothing was changed.");
+        }
+    }
+
+    // Returns all the bytes again, which a pipe cannot do by seeking.
+    private static Stream Peek(Stream source, out byte[] start)
+    {
+        var reader = PipeReader.Create(source, new StreamPipeReaderOptions(bufferSize: 1 << 16));
+        ReadOnlySequence<byte> first =
+            reader.ReadAtLeastAsync(TarDump.HeaderBytes).AsTask().GetAwaiter().GetResult().Buffer;
+        start = first.ToArray();
+        reader.AdvanceTo(first.Start);
+        return reader.AsStream();
     }
 }

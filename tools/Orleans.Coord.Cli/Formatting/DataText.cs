@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Unicode;
 
 namespace Orleans.Coord.Cli;
 
@@ -7,7 +8,6 @@ namespace Orleans.Coord.Cli;
 internal static class DataText
 {
     private const int BytesPerLine = 16;
-    private static readonly UTF8Encoding _strict = new(false, throwOnInvalidBytes: true);
 
     /// <summary>The text, or null if the bytes are not text.</summary>
     public static string? AsText(ReadOnlySpan<byte> data)
@@ -20,16 +20,9 @@ internal static class DataText
             }
         }
 
-        try
-        {
-            // Some terminals obey these control characters too.
-            string text = _strict.GetString(data);
-            return text.AsSpan().ContainsAnyInRange('\u0080', '\u009f') ? null : text;
-        }
-        catch (DecoderFallbackException)
-        {
-            return null;
-        }
+        // Some terminals obey these control characters too.
+        return Utf8.IsValid(data) && Encoding.UTF8.GetString(data) is var text
+            && !text.AsSpan().ContainsAnyInRange('\u0080', '\u009f') ? text : null;
     }
 
     /// <summary>Indented JSON, or null if the data is not a JSON object or array.</summary>

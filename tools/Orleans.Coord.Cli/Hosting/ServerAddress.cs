@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
 

@@ -1,5 +1,3 @@
-using Orleans.Coord.Wal;
-
 namespace Orleans.Coord.Cli;
 
 /// <summary>Runs commands one after another, with one session and a current folder for relative paths.</summary>
@@ -65,8 +63,7 @@ internal sealed class InteractiveShell
     // From a file or a pipe, it ends at the first command that fails, like `sh -e`.
     private async Task<int> RunScriptAsync()
     {
-        await using Stream input = _context.Terminal.OpenInput();
-        using var text = new InputText(input, "standard input");
+        using var text = new InputText(_context.Terminal.OpenInput(), "standard input");
         while (text.ReadLine() is { } line)
         {
             while (Words.GoesOn(line))

@@ -1,5 +1,4 @@
 using System.Text;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
 

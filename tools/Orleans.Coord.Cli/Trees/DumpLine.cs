@@ -1,5 +1,4 @@
 using System.Text.Json;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
 

@@ -1,5 +1,4 @@
 using System.Formats.Tar;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
 
@@ -10,15 +9,17 @@ namespace Orleans.Coord.Cli;
 /// </summary>
 internal static class TarDump
 {
+    /// <summary>How many bytes <see cref="IsTar"/> needs.</summary>
+    public const int HeaderBytes = 512;
+
     // Holds the data of a znode with children, because a folder in a tar cannot have data.
     private const string DataOfFolder = ".znode";
     private const string Description = ".coord-dump.jsonl";
-    private const int HeaderBytes = 512;
     private const int MaxFileBytes = 1 << 28;
 
     /// <summary>Whether a file begins like a tar: with a header that has zero bytes, and an octal checksum.</summary>
-    public static bool IsTar(InputBytes input) => input.Peek(HeaderBytes) is { Length: HeaderBytes } header
-        && header.Contains((byte)0) && !header[151..154].ContainsAnyExceptInRange((byte)'0', (byte)'7');
+    public static bool IsTar(ReadOnlySpan<byte> start) => start.Length >= HeaderBytes
+        && start[..HeaderBytes].Contains((byte)0) && !start[151..154].ContainsAnyExceptInRange((byte)'0', (byte)'7');
 
     /// <summary>Writes a tar.</summary>
     /// <param name="output">Receives the tar.</param>

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Wal;
+namespace Orleans.Coord.Migration.Import;
 
 /// <summary>A stream that can only be read, once, from its beginning to its end.</summary>
 internal abstract class ForwardStream : Stream

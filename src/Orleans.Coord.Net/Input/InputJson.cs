@@ -1,6 +1,6 @@
 using System.Text.Json;
 
-namespace Orleans.Coord.Wal;
+namespace Orleans.Coord;
 
 /// <summary>Explains errors in JSON that people have written or edited.</summary>
 internal static class InputJson

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Wal;
+namespace Orleans.Coord;
 
 /// <summary>Reads lists of addresses, names or ids that people type.</summary>
 internal static class InputList

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Wal;
+namespace Orleans.Coord;
 
 /// <summary>A file that a person gave us cannot be used. The message names the file, the line and the cause.</summary>
 /// <param name="file">The file's name, as the person would know it.</param>

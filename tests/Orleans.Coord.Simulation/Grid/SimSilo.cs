@@ -31,7 +31,13 @@ internal sealed class SimSilo(SimGrid grid, int id)
     /// <summary>What it answers a planner: how its members were when it last tended them.</summary>
     public SiloReport Report => new(
         id, $"zone{id % grid.Options.Zones}", MemoryBytes, [], 0,
-        [.. Members.Select(member => member.Report).OfType<MemberStatus>()], []);
+        [.. Members.Select(member => member.Report).OfType<MemberStatus>()], [],
+        Ended:
+        [
+            .. from ended in grid.Catalogs.Newest.Tombstones ?? []
+               where Members.All(member => member.Report?.Space != ended.Id)
+               select new EndReport(ended.Id),
+        ]);
 
     public void Begin() => grid.Time.After(_random.Below(GridOptions.PeriodMs * 1000), Tend);
 

@@ -64,9 +64,7 @@ internal static class CoordClientSettings
     }
 
     private static TimeSpan Time(IConfigurationSection setting) =>
-        TimeSpan.TryParse(setting.Value, CultureInfo.InvariantCulture, out TimeSpan time)
-            ? time
-            : throw Bad(setting, "a time span such as 00:00:10");
+        Durations.Parse(setting.Value) ?? throw Bad(setting, $"a duration with a unit, such as {Durations.Forms}");
 
     private static int Number(IConfigurationSection setting) =>
         int.TryParse(setting.Value, NumberStyles.Integer, CultureInfo.InvariantCulture, out int number)

@@ -26,7 +26,7 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
         _source = source;
         CoordClientOptions options = source.Client.Clone();
         options.LoggerFactory ??= Log;
-        BareDurations.Warn(options.LoggerFactory, nameof(source.StartTimeout), source.StartTimeout);
+        Durations.RefuseDays(source.StartTimeout, nameof(source.StartTimeout));
         // Shorter than the wait in Load, so that Load can say why no server was available.
         options.ConnectTimeout = source.StartTimeout * 0.79;
         _log = options.LoggerFactory.CreateLogger<CoordConfigurationSource>();

@@ -77,6 +77,22 @@ public abstract class CoordTransaction
     /// <exception cref="ArgumentException">The path is not valid.</exception>
     public abstract CoordTransaction Check(string path, int version = CoordClient.AnyVersion);
 
+    /// <summary>
+    /// Adds a condition: the znode is the one that was read, and its data has not been written since. A version alone
+    /// also matches a znode that was deleted and created again. ZooKeeper can compare only the version.
+    /// </summary>
+    /// <param name="path">The znode.</param>
+    /// <param name="read">Its stat when it was read.</param>
+    /// <exception cref="ArgumentException">The path is not valid.</exception>
+    public CoordTransaction CheckUnchanged(string path, Stat read) =>
+        IfCreatedAt(path, read.Czxid).Check(path, read.Version);
+
+    /// <summary>
+    /// Makes the next operation fail unless the znode has this czxid. The condition has no position and no result of
+    /// its own. ZooKeeper checks only that the znode exists.
+    /// </summary>
+    internal virtual CoordTransaction IfCreatedAt(string path, long czxid) => this;
+
     /// <summary>Commits and returns what each operation did, in order.</summary>
     /// <param name="cancellationToken">Stops waiting. The transaction may still happen.</param>
     /// <exception cref="TransactionFailedException">An operation was refused; nothing happened.</exception>

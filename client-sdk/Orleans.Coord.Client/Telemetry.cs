@@ -46,6 +46,14 @@ internal static class Telemetry
     /// <summary>Whether anything listens to the metrics or traces.</summary>
     public static bool IsOn => Duration.Enabled || Source.HasListeners();
 
+    /// <summary>
+    /// Whether a code means that something went wrong. The others answer a question, such as whether a znode exists or
+    /// has a version, and healthy recipes get them all the time.
+    /// </summary>
+    public static bool IsError(CoordErrorCode code) => code is not (
+        CoordErrorCode.Ok or CoordErrorCode.NoNode or CoordErrorCode.NodeExists or CoordErrorCode.BadVersion
+        or CoordErrorCode.NotEmpty);
+
     public static void Connected() => Connections.Add(1);
 
     public static void SessionWasLost() => LostSessions.Add(1);
@@ -78,7 +86,7 @@ internal static class Telemetry
         public void Ended(CoordErrorCode code)
         {
             _status = code.ToString();
-            _error = code == CoordErrorCode.Ok ? null : _status;
+            _error = IsError(code) ? _status : null;
         }
 
         public void Failed(Exception error) =>

@@ -68,7 +68,6 @@ public sealed class CoordQueue : ICoordQueue
     {
         Path = Paths.Checked(path);
         _options = options ?? new();
-        BareDurations.Warn(sessions.Options.LoggerFactory, "RetryDelay of a queue", _options.RetryDelay);
         _options.Validate(path);
         _sessions = sessions;
         _entries = EntriesOf(path);
@@ -333,7 +332,9 @@ public sealed class CoordQueue : ICoordQueue
                 node = await OwnNode.TryCommitAsync(client, claim, id, () =>
                 {
                     CoordTransaction claiming = client.CreateTransaction().Create(claim, id, CreateMode.Ephemeral);
-                    return counts ? claiming.Set(entry, read.Data, read.Stat.Version) : claiming.Check(entry);
+                    return counts
+                        ? claiming.IfCreatedAt(entry, read.Stat.Czxid).Set(entry, read.Data, read.Stat.Version)
+                        : claiming.IfCreatedAt(entry, read.Stat.Czxid).Check(entry);
                 }).ConfigureAwait(false);
             }
             catch (TransactionFailedException e) when (e.Code == CoordErrorCode.BadVersion)

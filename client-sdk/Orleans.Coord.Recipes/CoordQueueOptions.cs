@@ -31,6 +31,7 @@ public sealed record CoordQueueOptions
 
     internal void Validate(string path)
     {
+        Durations.RefuseDays(RetryDelay, nameof(RetryDelay), "To wait for days, use EnqueueAfterAsync.");
         ArgumentOutOfRangeException.ThrowIfLessThan(RetryDelay ?? default, TimeSpan.Zero, nameof(RetryDelay));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(RetryDelay ?? default, LongestDelay, nameof(RetryDelay));
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxAttempts ?? 1, 1, nameof(MaxAttempts));

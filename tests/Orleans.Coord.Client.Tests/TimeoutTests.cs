@@ -150,7 +150,7 @@ public sealed class TimeoutTests
     private CoordClientOptions ForNobody() => new()
     {
         ConnectionString = "127.0.0.1:1",
-        AttemptTimeout = TimeSpan.FromDays(1),
+        AttemptTimeout = TimeSpan.FromHours(12),
         TimeProvider = _clock,
     };
 
@@ -158,7 +158,7 @@ public sealed class TimeoutTests
         server.NewClient(configure: options =>
         {
             options.TimeProvider = _clock;
-            options.AttemptTimeout = TimeSpan.FromDays(1);
+            options.AttemptTimeout = TimeSpan.FromHours(12);
             configure?.Invoke(options);
         });
 }

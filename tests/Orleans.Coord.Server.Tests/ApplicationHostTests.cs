@@ -3,6 +3,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Microsoft.Extensions.ServiceDiscovery;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Coord.Client.Hosting;
@@ -18,14 +19,24 @@ public sealed class ApplicationHostTests : WithOneServer, IDisposable
     public void Dispose() => _log.Dispose();
 
     [Theory]
-    [InlineData("Coord:ConnectTimeout", "5", "ConnectTimeout is 5 days")]
-    [InlineData("Bound:OperationTimeout", "5", "OperationTimeout is 5 days")]
-    [InlineData("Job:Timeout", "5", "Timeout of the job Idle is 5 days")]
-    [InlineData("Queue:RetryDelay", "5", "RetryDelay of a queue is 5 days")]
-    [InlineData("Source:StartTimeout", "5", "StartTimeout is 5 days")]
-    [InlineData("Coord:ConnectTimeout", "00:00:05", null)]
-    [InlineData("Job:Timeout", "5.00:00:00", null)]
-    public async Task A_duration_without_a_unit_gets_one_warning(string key, string value, string? warning)
+    [InlineData("Coord:ConnectTimeout", "'Coord:ConnectTimeout' is '5'; it must be a duration with a unit")]
+    [InlineData("Bound:OperationTimeout", "OperationTimeout is 5 days.* write 00:00:05")]
+    [InlineData("Job:Timeout", "Timeout.* is 5 days.* write 00:00:05")]
+    [InlineData("Queue:RetryDelay", "RetryDelay is 5 days.* write 00:00:05")]
+    [InlineData("Source:StartTimeout", "StartTimeout is 5 days.* write 00:00:05")]
+    public async Task A_duration_without_a_unit_is_refused(string key, string refusal) =>
+        Assert.Matches(refusal, (await Assert.ThrowsAnyAsync<Exception>(() => StartWithAsync(key, "5"))).Message);
+
+    [Theory]
+    [InlineData("Coord:CloseTimeout", "5s", 5000)]
+    [InlineData("Coord:CloseTimeout", "500ms", 500)]
+    [InlineData("Coord:CloseTimeout", "00:00:05", 5000)]
+    [InlineData("Coord:CloseTimeout", "0", 0)]
+    [InlineData("Job:Timeout", "5.00:00:00", 2000)]
+    public async Task A_duration_with_a_unit_is_read(string key, string value, int closeMs) =>
+        Assert.Equal(closeMs, (await StartWithAsync(key, value)).CloseTimeout.TotalMilliseconds);
+
+    private async Task<CoordClientOptions> StartWithAsync(string key, string value)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { Args = [$"--{key}={value}"] });
         ConfigurationManager settings = builder.Configuration;
@@ -44,10 +55,7 @@ public sealed class ApplicationHostTests : WithOneServer, IDisposable
         CoordDataSource source = host.Services.GetRequiredService<CoordDataSource>();
         _ = new CoordQueue(source, "/queue", settings.GetSection("Queue").Get<CoordQueueOptions>());
         await host.StopAsync();
-
-        string[] lines = [.. _log.Lines.Where(static line => line.Id == 1470).Select(static line => line.Text)];
-        Assert.Equal(warning is null ? 0 : 1, lines.Length);
-        Assert.All(lines, line => Assert.Matches($"^{warning}.* write 00:00:05$", line));
+        return host.Services.GetRequiredService<IOptions<CoordClientOptions>>().Value;
     }
 
     [Theory]

@@ -267,7 +267,7 @@ public sealed class JobTests : WithOneServer, IDisposable
         {
             options.ConnectionString = Server.ConnectionString;
             options.ConnectTimeout = options.OperationTimeout = Timeout.InfiniteTimeSpan;
-            options.AttemptTimeout = TimeSpan.FromDays(20);
+            options.AttemptTimeout = TimeSpan.FromHours(500);
         });
         builder.Services.AddCoordJob<TJob>(cron, configure);
         var host = new Running(builder.Build());

@@ -37,9 +37,9 @@ public static class CoordJobServiceCollectionExtensions
         services.AddSingleton(added);
         services.AddSingleton<IHostedService>(provider =>
         {
-            WarnIfBare(provider, added, nameof(options.Timeout), options.Timeout);
-            WarnIfBare(provider, added, nameof(options.RetryDelay), options.RetryDelay);
-            WarnIfBare(provider, added, nameof(options.MaxLateness), options.MaxLateness);
+            RefuseBare(provider, added, nameof(options.Timeout), options.Timeout);
+            RefuseBare(provider, added, nameof(options.RetryDelay), options.RetryDelay);
+            RefuseBare(provider, added, nameof(options.MaxLateness), options.MaxLateness);
             JobSchedule job = Schedule();
             return new JobRunner(
                 SourceOf(provider, added).UsingReserve(ReserveLevel.Cluster, job.Path),
@@ -60,14 +60,14 @@ public static class CoordJobServiceCollectionExtensions
             provider.GetService<ILogger<TJob>>() ?? (ILogger)NullLogger.Instance;
     }
 
-    // A day is a sensible time for a job, so this warns only if a setting of that name really has the bare number.
-    private static void WarnIfBare(IServiceProvider provider, AddedJob job, string option, TimeSpan? value)
+    // A day is a sensible time for a job, so this refuses only if a setting of that name has the bare number.
+    private static void RefuseBare(IServiceProvider provider, AddedJob job, string option, TimeSpan? value)
     {
         if (value is { Days: > 0 and int days } && provider.GetService<IConfiguration>()?.AsEnumerable().Any(
             setting => setting.Key.EndsWith(option, StringComparison.OrdinalIgnoreCase)
                 && int.TryParse(setting.Value, CultureInfo.InvariantCulture, out int bare) && bare == days) == true)
         {
-            BareDurations.Warn(provider.GetService<ILoggerFactory>(), $"{option} of the job {job.Name}", value);
+            Durations.RefuseDays(value, $"{option} of the job {job.Name}", $"For days, write {days}.00:00:00.");
         }
     }
 

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Orleans.Coord.Client;
 
 /// <summary>A connection string, split into its servers with their root, and the options after them.</summary>
@@ -29,19 +27,5 @@ internal readonly record struct ConnectionStringParts(string? Servers, string? N
 
     /// <summary>Reads the grace. A number without a unit is refused, because it would count as days.</summary>
     /// <returns>Zero if there is none, and null if it cannot be read.</returns>
-    public TimeSpan? ReadGrace() => Grace switch
-    {
-        null => TimeSpan.Zero,
-        [.. string number, 'm', 's'] => FromMs(number, 1),
-        [.. string number, 's'] => FromMs(number, 1000),
-        _ => Grace.Contains(':', StringComparison.Ordinal)
-            && TimeSpan.TryParse(Grace, CultureInfo.InvariantCulture, out TimeSpan time) ? time : null,
-    };
-
-    private static TimeSpan? FromMs(string number, int unitMs) =>
-        decimal.TryParse(
-            number.TrimEnd(), NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture, out decimal count)
-        && count <= int.MaxValue
-            ? TimeSpan.FromMilliseconds((double)(count * unitMs))
-            : null;
+    public TimeSpan? ReadGrace() => Grace is null ? TimeSpan.Zero : Durations.Parse(Grace);
 }

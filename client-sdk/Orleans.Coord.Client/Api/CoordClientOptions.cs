@@ -195,7 +195,6 @@ public sealed class CoordClientOptions
     /// <exception cref="ArgumentException">An option is not valid. The exception names it.</exception>
     public void Validate()
     {
-        WarnOfBareDurations();
         CheckTime(SessionTimeout, nameof(SessionTimeout));
         CheckLimit(ConnectTimeout, nameof(ConnectTimeout));
         CheckTime(AttemptTimeout, nameof(AttemptTimeout));
@@ -220,24 +219,12 @@ public sealed class CoordClientOptions
         _ = new Chroot(ServerList.Parse(Servers, shuffle: false).Root);
     }
 
-    private void WarnOfBareDurations()
-    {
-        BareDurations.Warn(LoggerFactory, nameof(SessionTimeout), SessionTimeout);
-        BareDurations.Warn(LoggerFactory, nameof(DisconnectGrace), _disconnectGrace);
-        BareDurations.Warn(LoggerFactory, nameof(ConnectTimeout), ConnectTimeout);
-        BareDurations.Warn(LoggerFactory, nameof(AttemptTimeout), AttemptTimeout);
-        BareDurations.Warn(LoggerFactory, nameof(OperationTimeout), OperationTimeout);
-        BareDurations.Warn(LoggerFactory, nameof(ReconnectDelay), ReconnectDelay);
-        BareDurations.Warn(LoggerFactory, nameof(MaxReconnectDelay), MaxReconnectDelay);
-        BareDurations.Warn(LoggerFactory, nameof(CloseTimeout), CloseTimeout);
-    }
-
     private void CheckGrace()
     {
         if (Parts.ReadGrace() is null)
         {
             throw new FormatException(
-                $"DisconnectGrace in the connection string is '{Parts.Grace}'. Write it as 500ms, 2s or 00:00:02.");
+                $"DisconnectGrace in the connection string is '{Parts.Grace}'. Write it as {Durations.Forms}.");
         }
 
         TimeSpan grace = DisconnectGrace;
@@ -254,6 +241,7 @@ public sealed class CoordClientOptions
     {
         if (value != Timeout.InfiniteTimeSpan)
         {
+            Durations.RefuseDays(value, name, "For no limit, use Timeout.InfiniteTimeSpan.");
             CheckTime(value, name);
         }
     }
@@ -265,6 +253,9 @@ public sealed class CoordClientOptions
     }
 
     // Timers, and the protocol's field for a time-out, allow at most 24 days.
-    private static void CheckMost(TimeSpan value, string name) =>
+    private static void CheckMost(TimeSpan value, string name)
+    {
+        Durations.RefuseDays(value, name);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(value, TimeSpan.FromMilliseconds(int.MaxValue), name);
+    }
 }

@@ -65,7 +65,7 @@ internal sealed class Chroot
 
         if (!valid)
         {
-            throw new ArgumentException($"'{path}' is not a valid znode path", parameter);
+            throw ZnodeName.InvalidPath(path, parameter);
         }
     }
 

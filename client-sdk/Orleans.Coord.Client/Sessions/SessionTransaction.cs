@@ -8,6 +8,7 @@ internal sealed class SessionTransaction : CoordTransaction
     private readonly Session _session;
     private readonly Chroot _root;
     private readonly List<TransactionStep> _steps = [];
+    private (string Path, long Czxid)? _condition;
     private bool _committed;
 
     public SessionTransaction(Session session, Chroot root) => (_session, _root) = (session, root);
@@ -44,6 +45,12 @@ internal sealed class SessionTransaction : CoordTransaction
         return Add(new(OpCode.Check, path, writer => check.Write(writer, watch: false)));
     }
 
+    internal override CoordTransaction IfCreatedAt(string path, long czxid)
+    {
+        _condition = (_root.ToServer(path), czxid);
+        return this;
+    }
+
     public override async Task<IReadOnlyList<TransactionResult>> CommitAsync(
         CancellationToken cancellationToken = default)
     {
@@ -58,7 +65,7 @@ internal sealed class SessionTransaction : CoordTransaction
     {
         ThrowIfCommitted();
         _committed = true;
-        var operation = new MultiOperation(_steps, _root);
+        var operation = new MultiOperation(_steps, _root) { Session = _session };
         CoordResult<TransactionOutcome> result = await _session.SendAsync(
             new Request<MultiOperation, TransactionOutcome>(operation), cancellationToken).ConfigureAwait(false);
         return result switch
@@ -72,7 +79,8 @@ internal sealed class SessionTransaction : CoordTransaction
     private SessionTransaction Add(TransactionStep step)
     {
         ThrowIfCommitted();
-        _steps.Add(step);
+        _steps.Add(_condition is null ? step : step with { Condition = _condition });
+        _condition = null;
         return this;
     }
 

@@ -6,11 +6,18 @@ namespace Orleans.Coord.Client;
 /// <param name="Code">The kind of operation.</param>
 /// <param name="Path">The znode, as the caller wrote it.</param>
 /// <param name="Write">Writes its record.</param>
-internal sealed record TransactionStep(OpCode Code, string Path, Action<JuteWriter> Write);
+internal sealed record TransactionStep(OpCode Code, string Path, Action<JuteWriter> Write)
+{
+    /// <summary>A znode, by the server's path, and the czxid that it must have. A check goes first.</summary>
+    public (string Path, long Czxid)? Condition { get; init; }
+}
 
 internal readonly record struct MultiOperation(IReadOnlyList<TransactionStep> Steps, Chroot Root)
     : IOperation<TransactionOutcome>
 {
+    /// <summary>Says what the server can do. That is known only when the operation is written.</summary>
+    public Session? Session { get; init; }
+
     public OpCode Code => OpCode.Multi;
 
     public string? Path => null;
@@ -21,6 +28,11 @@ internal readonly record struct MultiOperation(IReadOnlyList<TransactionStep> St
     {
         foreach (TransactionStep step in Steps)
         {
+            if (step.Condition is var (path, czxid))
+            {
+                WriteCondition(writer, path, czxid);
+            }
+
             MultiHeader.Write(writer, step.Code, done: false);
             step.Write(writer);
         }
@@ -34,6 +46,11 @@ internal readonly record struct MultiOperation(IReadOnlyList<TransactionStep> St
         var failure = new TransactionOutcome(CoordErrorCode.Ok, -1, []);
         for (int i = 0; i < Steps.Count && !reader.Failed; i++)
         {
+            if (Steps[i].Condition is not null && MultiHeader.Read(ref reader) == OpCode.Error)
+            {
+                failure = WorseOf(failure, (CoordErrorCode)reader.ReadInt(), i);
+            }
+
             OpCode type = MultiHeader.Read(ref reader);
             if (type == OpCode.Error)
             {
@@ -46,6 +63,20 @@ internal readonly record struct MultiOperation(IReadOnlyList<TransactionStep> St
         }
 
         return results.Count == Steps.Count ? failure with { Results = results } : failure;
+    }
+
+    // Servers that number writes also compare stats, in which −1 matches anything. ZooKeeper gets a plain check, so
+    // that the answer has the same form.
+    private void WriteCondition(JuteWriter writer, string path, long czxid)
+    {
+        bool comparesStats = Session?.Has(ServerExtensions.NumberedWrites) == true;
+        MultiHeader.Write(writer, comparesStats ? OpCode.CheckStat : OpCode.Check, done: false);
+        writer.WriteString(path);
+        writer.WriteInt(CoordClient.AnyVersion);
+        if (comparesStats)
+        {
+            writer.WriteStat(new Stat(czxid, -1, -1, -1, -1, -1, -1, -1, -1, -1, -1));
+        }
     }
 
     // The results before the failed operation are 0, and those after it are RuntimeInconsistency. Only the failed

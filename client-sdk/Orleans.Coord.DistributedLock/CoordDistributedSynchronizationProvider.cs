@@ -71,9 +71,9 @@ public sealed class CoordDistributedSynchronizationProvider
             return whole;
         }
 
-        // Orleans.Coord refuses so long a path, so a hash stands for the name. No escaped name has a # in it. ZooKeeper
-        // accepts the path, and processes with an earlier release may be holding the lock there.
-        Take hashed = recipeAt($"{_path}/#{Convert.ToHexString(SHA256.HashData(Encoding.UTF8.GetBytes(name)))}");
+        // Orleans.Coord refuses so long a path, so a hash stands for the name. ZooKeeper accepts the path, and
+        // other processes may be holding the lock there.
+        Take hashed = recipeAt($"{_path}/{ZnodeName.Hashed(name)}");
         return async (timeout, cancellationToken) =>
         {
             CoordClient client = await _source.GetAsync(cancellationToken).ConfigureAwait(false);
@@ -81,18 +81,8 @@ public sealed class CoordDistributedSynchronizationProvider
         };
     }
 
-    // A znode cannot be named only with dots, and a slash would begin another level.
-    private string PathOf(string name)
-    {
-        if (_layout == LockLayout.DistributedLock)
-        {
-            return $"{_path}/{SharedNameOf(name)}";
-        }
-
-        string escaped = name.Length == 0 ? "#" : Uri.EscapeDataString(name);
-        bool isDots = escaped.Trim('.').Length == 0;
-        return $"{_path}/{(isDots ? escaped.Replace(".", "%2E", StringComparison.Ordinal) : escaped)}";
-    }
+    private string PathOf(string name) =>
+        $"{_path}/{(_layout == LockLayout.DistributedLock ? SharedNameOf(name) : ZnodeName.Escaped(name))}";
 
     // DistributedLock.ZooKeeper uses a valid name as it is. Any other is made valid, and gets its hash appended.
     private string SharedNameOf(string name)

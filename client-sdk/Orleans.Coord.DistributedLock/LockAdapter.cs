@@ -12,9 +12,8 @@ internal class LockAdapter(string name, Take take) : IDistributedLock
 
     public IDistributedSynchronizationHandle Acquire(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
-        Block(timeout ?? Timeout.InfiniteTimeSpan, out bool isStarved, cancellationToken) ?? throw new TimeoutException(
-            $"Not granted in time: {name}"
-            + (isStarved ? ". The thread pool has no free thread to ask for it. Use AcquireAsync" : ""));
+        Block(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken)
+        ?? throw new TimeoutException($"Not granted in time: {name}");
 
     public ValueTask<IDistributedSynchronizationHandle> AcquireAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
@@ -22,7 +21,7 @@ internal class LockAdapter(string name, Take take) : IDistributedLock
 
     public IDistributedSynchronizationHandle? TryAcquire(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        Block(timeout, out _, cancellationToken);
+        Block(timeout, cancellationToken);
 
     public ValueTask<IDistributedSynchronizationHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
@@ -39,7 +38,7 @@ internal class LockAdapter(string name, Take take) : IDistributedLock
         }
     }
 
-    private HandleAdapter? Block(TimeSpan timeout, out bool isStarved, CancellationToken cancellationToken)
+    private HandleAdapter? Block(TimeSpan timeout, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
         using var giveUp = new CancellationTokenSource();
@@ -58,7 +57,13 @@ internal class LockAdapter(string name, Take take) : IDistributedLock
             }
         }
 
-        isStarved = !hasEnded;
-        return hasEnded && attempt.GetAwaiter().GetResult() is { } handle ? new HandleAdapter(handle) : null;
+        if (!hasEnded)
+        {
+            // Null would tell the caller that somebody else has the lock, and nobody knows that.
+            throw new TimeoutException(
+                $"The thread pool has no free thread to ask for {name}. Use AcquireAsync or TryAcquireAsync");
+        }
+
+        return attempt.GetAwaiter().GetResult() is { } handle ? new HandleAdapter(handle) : null;
     }
 }

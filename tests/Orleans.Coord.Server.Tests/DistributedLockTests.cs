@@ -67,8 +67,10 @@ public sealed class DistributedLockTests : WithOneServer
         Assert.Equal(isKept, (await Other.GetChildrenAsync("/locks")).Names.Contains(name));
     }
 
-    [Fact]
-    public async Task Blocking_calls_end_although_they_have_taken_all_threads_of_the_pool()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Blocking_calls_that_take_all_threads_of_the_pool_get_a_free_lock_or_an_exception(bool tries)
     {
         const int Threads = 10;
         IDistributedSynchronizationHandle early = await Provider.CreateLock("early").AcquireAsync();
@@ -76,6 +78,7 @@ public sealed class DistributedLockTests : WithOneServer
         ThreadPool.GetMaxThreads(out int most, out int ports);
         int threads = Math.Max(Threads, least);
         int ended = 0;
+        var errors = new System.Collections.Concurrent.ConcurrentBag<Exception?>();
         Assert.True(ThreadPool.SetMaxThreads(threads, ports) && ThreadPool.SetMinThreads(threads, leastPorts));
         try
         {
@@ -93,14 +96,20 @@ public sealed class DistributedLockTests : WithOneServer
             ThreadPool.SetMaxThreads(most, ports);
         }
 
+        Assert.All(errors, static error => Assert.True(error is null or TimeoutException, error?.Message));
         // Those who gave up leave nothing behind.
         await ChildrenAsync("/locks", 0);
 
         void Call(int caller)
         {
-            Exception? error = Record.Exception(
-                () => Provider.CreateLock($"{caller}").Acquire(TimeSpan.FromSeconds(2)).Dispose());
-            Interlocked.Add(ref ended, error is null or TimeoutException ? 1 : 0);
+            IDistributedLock free = Provider.CreateLock($"{caller}");
+            errors.Add(Record.Exception(() =>
+            {
+                using IDistributedSynchronizationHandle? held =
+                    tries ? free.TryAcquire() : free.Acquire(TimeSpan.FromSeconds(2));
+                Assert.NotNull(held);
+            }));
+            Interlocked.Increment(ref ended);
         }
     }
 

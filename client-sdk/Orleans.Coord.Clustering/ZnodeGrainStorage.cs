@@ -120,8 +120,13 @@ internal sealed class ZnodeGrainStorage(
                 .ConfigureAwait(false) is SetResult set ? set.Stat : null;
         }
 
-        int version = int.Parse(etag, CultureInfo.InvariantCulture);
-        CoordResult<Stat> written = await client.TrySetAsync(path, data, version).ConfigureAwait(false);
+        string[] parts = etag.Split('.');
+        Stat read = default(Stat) with
+        {
+            Czxid = long.Parse(parts[0], CultureInfo.InvariantCulture),
+            Version = int.Parse(parts[^1], CultureInfo.InvariantCulture),
+        };
+        CoordResult<Stat> written = await client.TrySetUnchangedAsync(path, data, read).ConfigureAwait(false);
         return written.Succeeded ? written.Value : null;
     }
 
@@ -203,7 +208,9 @@ internal sealed class ZnodeGrainStorage(
 
     private static string FolderOf(string path) => path[..path.LastIndexOf('/')];
 
-    private string EtagOf(Stat stat) => (deletes ? stat.Mzxid : stat.Version).ToString(CultureInfo.InvariantCulture);
+    private string EtagOf(Stat stat) => deletes
+        ? stat.Mzxid.ToString(CultureInfo.InvariantCulture)
+        : string.Create(CultureInfo.InvariantCulture, $"{stat.Czxid}.{stat.Version}");
 
     private string PathOf(GrainId grain, string state) =>
         $"{root}/{GrainNames.BucketOf(grain)}/{GrainNames.NameOf(grain, state)}";

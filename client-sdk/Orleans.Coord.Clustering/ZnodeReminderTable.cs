@@ -104,7 +104,7 @@ internal sealed class ZnodeReminderTable(CoordDataSource clients, string root) :
             }
 
             asked = true;
-            CoordResult removed = await client.TryDeleteAsync(path, stored.Stat.Version, cancellationToken)
+            CoordResult removed = await client.TryDeleteUnchangedAsync(path, stored.Stat, cancellationToken)
                 .ConfigureAwait(false);
             asked = false;
             return (removed.Succeeded, true);

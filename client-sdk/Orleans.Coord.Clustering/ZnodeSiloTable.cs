@@ -60,7 +60,7 @@ internal sealed partial class ZnodeSiloTable(
             }
 
             CoordResult<Stat> written = await client
-                .TrySetAsync(path, table.ToBytes(), stored.Stat.Version, limit.Token).ConfigureAwait(false);
+                .TrySetUnchangedAsync(path, table.ToBytes(), stored.Stat, limit.Token).ConfigureAwait(false);
             if (written.Code != CoordErrorCode.BadVersion)
             {
                 return written.Code == CoordErrorCode.Ok ? true : throw CannotWrite(written.Code);

@@ -17,7 +17,7 @@ public sealed class CoordConcurrencyLimiter : RateLimiter
     /// <summary>Creates a limiter. It sends nothing before the first lease.</summary>
     /// <param name="source">The sessions to hold leases with.</param>
     /// <param name="path">The semaphore's znode.</param>
-    /// <param name="permits">How many leases there are: the same number everywhere.</param>
+    /// <param name="permits">How many leases there are. If processes differ, the largest number is the limit.</param>
     /// <param name="wait">How long a caller waits for a lease. Zero refuses at once.</param>
     /// <exception cref="ArgumentException">The path or a number is not valid.</exception>
     public CoordConcurrencyLimiter(CoordDataSource source, string path, int permits, TimeSpan wait = default)

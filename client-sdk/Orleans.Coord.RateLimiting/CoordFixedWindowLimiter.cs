@@ -122,8 +122,8 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
                     _window.Ticks - passed, TimeSpan.TicksPerSecond, TimeSpan.TicksPerDay)), _time)
                     .ConfigureAwait(false);
             }
-            else if ((await _source.Current.TryDeleteAsync(_value.Path, stored.Stat.Version).ConfigureAwait(false)).Code
-                != CoordErrorCode.BadVersion)
+            else if ((await _source.Current.TryDeleteUnchangedAsync(_value.Path, stored.Stat).ConfigureAwait(false))
+                .Code != CoordErrorCode.BadVersion)
             {
                 return;
             }

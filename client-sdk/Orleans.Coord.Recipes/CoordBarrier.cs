@@ -76,7 +76,7 @@ public sealed class CoordBarrier : ICoordBarrier
                 return false;
             }
 
-            await client.TryDeleteAsync(path, CoordClient.AnyVersion, token).ConfigureAwait(false);
+            await client.TryDeleteSameAsync(path, stat, token).ConfigureAwait(false);
             return true;
         }
     }

@@ -22,8 +22,8 @@ public enum LockLayout
 
     /// <summary>
     /// As DistributedLock.ZooKeeper does: <c>lock-0000000000</c>, readers <c>read-</c>, writers <c>write-</c>, and a
-    /// semaphore's holders <c>semaphore-</c>. These names can be used again, so a guarded write is refused only as long
-    /// as no other holder has the same name. Fencing tokens still rise.
+    /// semaphore's holders <c>semaphore-</c>. These names can be used again. So on ZooKeeper, a guarded write is
+    /// refused only as long as no other holder has the same name. Fencing tokens still rise.
     /// </summary>
     DistributedLock = 3,
 }
@@ -55,6 +55,9 @@ public sealed record CoordLockOptions
     /// disposing, the znode is gone.
     /// </summary>
     public bool ReleaseInBackground { get; init; }
+
+    /// <summary>What a contender tells the others by its name. Only kazoo's layout has it.</summary>
+    internal string NameNote { get; init; } = "";
 
     /// <summary>Called with the request that creates the contender's znode.</summary>
     internal Action<Task<CreatedZnode>>? AsksForPlace { get; init; }

@@ -11,18 +11,21 @@ public abstract class CoordMultiHandle : IAsyncDisposable
     /// <summary>The locks, in the order of their paths.</summary>
     public abstract IReadOnlyList<CoordHandle> Handles { get; }
 
-    /// <summary>
-    /// The token of the multi-lock, created once all locks are held. Of two multi-locks with a common lock, the later
-    /// holder has the higher token. If some programs take one of the locks alone, use that lock's own token from
-    /// <see cref="Handles"/>.
-    /// </summary>
-    public abstract long FencingToken { get; }
-
     /// <summary>Cancelled when any of the locks is lost.</summary>
     public abstract CancellationToken HandleLostToken { get; }
 
     /// <summary>False once the locks are released, or one is known to be lost.</summary>
     public abstract bool IsHeld { get; }
+
+    /// <summary>
+    /// The fencing token of one of the locks. Pass it with writes to what that lock protects. Tokens of different paths
+    /// cannot be compared, so the locks have no common token.
+    /// </summary>
+    /// <param name="path">The lock's path, as it was given to the multi-lock.</param>
+    /// <exception cref="ArgumentException">None of the locks has this path.</exception>
+    public long FencingTokenOf(string path) =>
+        Handles.FirstOrDefault(handle => Paths.ParentOf(handle.Path) == path)?.FencingToken
+        ?? throw new ArgumentException($"'{path}' is not one of the multi-lock's paths", nameof(path));
 
     /// <summary>
     /// Starts a transaction that happens only if all locks are still held. One check for each lock comes before your

@@ -56,8 +56,6 @@ public sealed class CoordMultiLock : ICoordMultiLock
     /// <param name="timeout">How long to wait for all locks together; null for no limit.</param>
     /// <param name="cancellationToken">Cancels the call, which then leaves nothing behind.</param>
     /// <exception cref="TimeoutException">Not all locks were granted in time.</exception>
-    /// <exception cref="TransactionFailedException">Somebody else deleted the znode of a lock just after this call had
-    /// taken all of them.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<CoordMultiHandle> AcquireAsync(
         TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
@@ -86,49 +84,47 @@ public sealed class CoordMultiLock : ICoordMultiLock
         bool all = false;
         try
         {
-            foreach (string path in Paths)
+            while (taken.Count < Paths.Count)
             {
-                CoordHandle? handle =
-                    await new WaitingLine(client, path, _options).HoldAsync(LockPart.Whole, wait).ConfigureAwait(false);
+                CoordHandle? handle = await new WaitingLine(client, Paths[taken.Count], _options)
+                    .HoldAsync(LockPart.Whole, wait).ConfigureAwait(false);
                 if (handle is null)
                 {
                     return null;
                 }
 
                 taken.Add(handle);
+                if (taken.Count == Paths.Count && !await AreHeldAsync(client, taken, wait.Token).ConfigureAwait(false))
+                {
+                    // Somebody deleted one while this call waited for a later one. The order allows only a new start.
+                    GiveBack(taken);
+                }
             }
 
-            long token = await StampAsync(client, taken, wait.Token).ConfigureAwait(false);
             all = true;
-            return new HeldLocks(client, taken, token);
+            return new HeldLocks(client, taken);
         }
         finally
         {
             if (!all)
             {
-                taken.ForEach(static handle => handle.DisposeAsync().AsTask().Forget());
+                GiveBack(taken);
             }
         }
     }
 
-    // The token is the zxid of one write after all locks are held. An earlier holder of one of them got its token
-    // before that, so it has a lower one. The zxids of the locks' own znodes will not do, because each is as old as its
-    // place in a line.
-    private async Task<long> StampAsync(
-        ICoordClient client, List<CoordHandle> held, CancellationToken cancellationToken)
+    // The server that granted the last lock has applied every earlier delete, so plain reads are enough.
+    private static async Task<bool> AreHeldAsync(
+        ICoordClient client, List<CoordHandle> taken, CancellationToken cancellationToken)
     {
-        while (true)
-        {
-            try
-            {
-                IReadOnlyList<TransactionResult> results = await HeldLocks.Guard(client, held)
-                    .Set(held[^1].Path, _options.Data).CommitAsync(cancellationToken).ConfigureAwait(false);
-                return ((SetResult)results[^1]).Stat.Mzxid;
-            }
-            catch (CoordException e) when (client.ShouldRetry(e))
-            {
-                // A second write gives a higher token.
-            }
-        }
+        ZnodeData?[] nodes = await Task.WhenAll(
+            taken.SkipLast(1).Select(handle => client.ReadAsync(handle.Path, cancellationToken))).ConfigureAwait(false);
+        return nodes.Zip(taken).All(static pair => pair.First?.Stat.Czxid == pair.Second.FencingToken);
+    }
+
+    private static void GiveBack(List<CoordHandle> taken)
+    {
+        taken.ForEach(static handle => handle.DisposeAsync().AsTask().Forget());
+        taken.Clear();
     }
 }

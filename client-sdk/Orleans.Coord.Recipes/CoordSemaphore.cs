@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text;
 
 namespace Orleans.Coord.Recipes;
 
@@ -7,15 +6,22 @@ namespace Orleans.Coord.Recipes;
 /// A fixed number of places, across processes and machines. Each holder has one. It is fair: contenders get places in
 /// the order in which they asked. It shares its places with kazoo's semaphore at the same path.
 /// </summary>
+/// <remarks>
+/// A contender takes a place while there are fewer holders than its own number of places. So a deployment may change
+/// that number. While both numbers are in use, at most the larger one holds it.
+/// </remarks>
 public sealed class CoordSemaphore : ICoordSemaphore
 {
+    // A waiter's name ends in this, its number of places and the layout's own end.
+    private const string PlacesMark = "-of-";
+
     private readonly Sessions _sessions;
     private readonly CoordLockOptions _options;
 
     /// <summary>Prepares a semaphore. Sends nothing yet.</summary>
     /// <param name="client">The session to use.</param>
     /// <param name="path">The znode whose children are the holders. The waiters stand at <c>PATH-__lock__</c>.</param>
-    /// <param name="places">The number of places, the same everywhere.</param>
+    /// <param name="places">The number of places.</param>
     /// <param name="identifier">This holder's name, for people and tools to read.</param>
     public CoordSemaphore(ICoordClient client, string path, int places, string identifier = "")
         : this(new Sessions(client), path, places, identifier)
@@ -27,7 +33,7 @@ public sealed class CoordSemaphore : ICoordSemaphore
     /// </summary>
     /// <param name="source">The sessions to use, one after the other.</param>
     /// <param name="path">The znode whose children are the holders. The waiters stand at <c>PATH-__lock__</c>.</param>
-    /// <param name="places">The number of places, the same everywhere.</param>
+    /// <param name="places">The number of places.</param>
     /// <param name="identifier">This holder's name, for people and tools to read.</param>
     public CoordSemaphore(CoordDataSource source, string path, int places, string identifier = "")
         : this(new Sessions(source), path, places, identifier)
@@ -40,7 +46,11 @@ public sealed class CoordSemaphore : ICoordSemaphore
         ArgumentOutOfRangeException.ThrowIfLessThan(places, 1);
         ArgumentNullException.ThrowIfNull(identifier);
         _sessions = sessions;
-        _options = new() { Identifier = identifier };
+        _options = new()
+        {
+            Identifier = identifier,
+            NameNote = string.Create(CultureInfo.InvariantCulture, $"{PlacesMark}{places}"),
+        };
         Places = places;
     }
 
@@ -69,7 +79,6 @@ public sealed class CoordSemaphore : ICoordSemaphore
     /// <param name="timeout">How long to wait; null for no limit.</param>
     /// <param name="cancellationToken">Cancels the call, which then leaves nothing behind.</param>
     /// <exception cref="TimeoutException">No place was free in time.</exception>
-    /// <exception cref="InvalidOperationException">The semaphore was created with another number of places.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<CoordHandle> AcquireAsync(TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
         Steps.OrThrowAsync(TryAcquireAsync(timeout ?? Timeout.InfiniteTimeSpan, cancellationToken), Path);
@@ -80,7 +89,6 @@ public sealed class CoordSemaphore : ICoordSemaphore
     /// <summary>Takes a place. Returns null if none is free in time.</summary>
     /// <param name="timeout">How long to wait for a place to become free; zero for one attempt.</param>
     /// <param name="cancellationToken">Cancels the call, which then leaves nothing behind.</param>
-    /// <exception cref="InvalidOperationException">The semaphore was created with another number of places.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<CoordHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
@@ -137,24 +145,48 @@ public sealed class CoordSemaphore : ICoordSemaphore
     }
 
     /// <summary>
-    /// Whether a place is left after all who come first have taken theirs. One read lists both, so that nobody who
-    /// moves from the line to a place is counted twice.
+    /// Whether this contender and all who come first will find a place without waiting for a holder. One read lists
+    /// holders and waiters, so that nobody who moves from the line to a place is counted twice.
     /// </summary>
     private async Task<bool> HasRoomAsync(ICoordClient client, CreatedZnode own, CancellationToken cancellationToken)
     {
-        (int holders, Dictionary<string, int> ranks) = await SharedRead<(int, Dictionary<string, int>)>
-            .ReadAsync(client, Path, ListAsync, cancellationToken).ConfigureAwait(false);
-        return holders + ranks.GetValueOrDefault(Paths.NameOf(own.Path), -1) < Places;
-
-        async Task<(int, Dictionary<string, int>)> ListAsync()
+        Crowd crowd = await SharedRead<Crowd>.ReadAsync(client, Path, ListAsync, cancellationToken)
+            .ConfigureAwait(false);
+        int taken = crowd.Holders;
+        foreach (string waiter in crowd.Line)
         {
-            IReadOnlyList<ReadResult> lists = await client.InsistAsync(() => client.CreateMultiRead()
-                .GetChildren(Path).GetChildren(LinePath).ExecuteAsync(CancellationToken.None)).ConfigureAwait(false);
-            return (
-                (lists[0] as ChildrenResult)?.Names.Count ?? 0,
-                Contender.RanksOf(Contender.AllOf((lists[1] as ChildrenResult)?.Names ?? [])));
+            if (taken++ >= (PlacesOf(waiter) ?? crowd.StoredPlaces ?? Places))
+            {
+                return false;
+            }
+
+            if (waiter == Paths.NameOf(own.Path))
+            {
+                break;
+            }
+        }
+
+        return true;
+
+        async Task<Crowd> ListAsync()
+        {
+            IReadOnlyList<ReadResult> reads = await client.InsistAsync(() => client.CreateMultiRead()
+                .GetChildren(Path).GetChildren(LinePath).Get(Path).ExecuteAsync(CancellationToken.None))
+                .ConfigureAwait(false);
+            return new(
+                (reads[0] as ChildrenResult)?.Names.Count ?? 0,
+                Contender.Order((reads[1] as ChildrenResult)?.Names ?? []),
+                reads[2] is DataResult stored
+                    && int.TryParse(stored.Node.Data.Span, NumberStyles.None, CultureInfo.InvariantCulture, out int n)
+                    ? n
+                    : null);
         }
     }
+
+    private static int? PlacesOf(string waiter) => waiter.Split(PlacesMark) is [_, string rest]
+        && int.TryParse(rest.Split('_')[0], NumberStyles.None, CultureInfo.InvariantCulture, out int places)
+        ? places
+        : null;
 
     /// <summary>Only the first waiter runs this, so that each change wakes one waiter.</summary>
     private async Task<bool> WaitForPlaceAsync(ICoordClient client, WaitLimit wait)
@@ -190,15 +222,14 @@ public sealed class CoordSemaphore : ICoordSemaphore
             .Delete(turn.Path));
     }
 
+    // The znode gets no number of places, because kazoo would refuse to work with any other.
     private async Task EnsureAsync(ICoordClient client, CancellationToken cancellationToken)
     {
-        ReadOnlyMemory<byte> written = Encoding.UTF8.GetBytes(Places.ToString(CultureInfo.InvariantCulture));
-        ZnodeData? node;
-        while ((node = await client.ReadAsync(Path, cancellationToken).ConfigureAwait(false)) is null)
+        while (await client.ReadAsync(Path, cancellationToken).ConfigureAwait(false) is null)
         {
             try
             {
-                await OwnNode.EnsureAsync(client, Path, _options.PathMode, written).WaitAsync(cancellationToken)
+                await OwnNode.EnsureAsync(client, Path, _options.PathMode).WaitAsync(cancellationToken)
                     .ConfigureAwait(false);
             }
             catch (CoordException e) when (client.ShouldRetry(e))
@@ -206,12 +237,10 @@ public sealed class CoordSemaphore : ICoordSemaphore
                 // The next read shows what happened.
             }
         }
-
-        // Data that is not a number has another purpose.
-        if (int.TryParse(node.Data.Span, NumberStyles.None, CultureInfo.InvariantCulture, out int places)
-            && places != Places)
-        {
-            throw new InvalidOperationException($"The semaphore at {Path} has {places} places, not {Places}");
-        }
     }
+
+    /// <param name="Holders">How many hold a place.</param>
+    /// <param name="Line">The waiters' names, in order.</param>
+    /// <param name="StoredPlaces">The number in the semaphore's znode, where kazoo keeps its own.</param>
+    private sealed record Crowd(int Holders, List<string> Line, int? StoredPlaces);
 }

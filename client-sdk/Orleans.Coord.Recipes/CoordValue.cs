@@ -2,7 +2,7 @@ namespace Orleans.Coord.Recipes;
 
 /// <summary>
 /// A shared value that many clients can change without losing a change. It is the data of one znode. The first write
-/// creates the znode, and nobody must delete it.
+/// creates the znode.
 /// </summary>
 /// <remarks>
 /// If a connection breaks during a write and the server cannot tell what became of it, the write ends with
@@ -52,8 +52,9 @@ public sealed class CoordValue : ICoordValue
     {
         while (true)
         {
-            CoordResult<Stat> set =
-                await WriteAsync(data, CoordClient.AnyVersion, cancellationToken).ConfigureAwait(false);
+            CoordResult<Stat> set = await _sessions.WriteAsync(
+                Path, (client, token) => client.TrySetAsync(Path, data, token), cancellationToken)
+                .ConfigureAwait(false);
             if (set.Succeeded || await TryCreateAsync(data, cancellationToken).ConfigureAwait(false))
             {
                 return;
@@ -74,8 +75,9 @@ public sealed class CoordValue : ICoordValue
             return await TryCreateAsync(data, cancellationToken).ConfigureAwait(false);
         }
 
-        CoordResult<Stat> set =
-            await WriteAsync(data, expected.Stat.Version, cancellationToken).ConfigureAwait(false);
+        CoordResult<Stat> set = await _sessions.WriteAsync(
+            Path, (client, token) => client.TrySetUnchangedAsync(Path, data, expected.Stat, token), cancellationToken)
+            .ConfigureAwait(false);
         return set.Succeeded;
     }
 
@@ -144,9 +146,4 @@ public sealed class CoordValue : ICoordValue
 
     private Task<bool> TryCreateAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken) =>
         _sessions.WriteAsync(Path, (client, token) => TryCreateAsync(client, Path, data, token), cancellationToken);
-
-    private Task<CoordResult<Stat>> WriteAsync(
-        ReadOnlyMemory<byte> data, int version, CancellationToken cancellationToken) =>
-        _sessions.WriteAsync(
-            Path, (client, token) => client.TrySetAsync(Path, data, version, token), cancellationToken);
 }

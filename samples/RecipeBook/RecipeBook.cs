@@ -156,7 +156,7 @@ internal abstract class RecipeBook
 
     public async Task SemaphoreAsync(CoordClient client)
     {
-        var licences = new CoordSemaphore(client, "/licences/render", places: 5, identifier: Environment.MachineName);
+        var licences = new CoordSemaphore(client, "/licences/render", places: 5);
 
         await using CoordHandle? place = await licences.TryAcquireAsync(TimeSpan.FromMinutes(1));
         if (place is null)

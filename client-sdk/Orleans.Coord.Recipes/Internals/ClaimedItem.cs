@@ -115,7 +115,8 @@ internal sealed class ClaimedItem : QueueItem
                 }
 
                 unsure = true;
-                CoordTransaction removal = _client.CreateTransaction().Delete(_claim.Path).Delete(_entry);
+                CoordTransaction removal = _client.CreateTransaction()
+                    .IfCreatedAt(_claim.Path, _claim.FencingToken).Delete(_claim.Path).Delete(_entry);
                 await with(removal).ConfigureAwait(false);
                 await removal.CommitAsync().ConfigureAwait(false);
                 return;

@@ -1,23 +1,19 @@
 namespace Orleans.Coord.Recipes;
 
 /// <summary>Several locks that one session holds.</summary>
-internal sealed class HeldLocks(ICoordClient client, List<CoordHandle> handles, long token) : CoordMultiHandle
+internal sealed class HeldLocks(ICoordClient client, List<CoordHandle> handles) : CoordMultiHandle
 {
     private readonly Lazy<LostLink> _lost =
         new(() => new(client, [.. handles.Select(static handle => handle.HandleLostToken)]));
 
     public override IReadOnlyList<CoordHandle> Handles => handles;
 
-    public override long FencingToken => token;
-
     public override CancellationToken HandleLostToken => _lost.Value.Token;
 
     public override bool IsHeld => handles.TrueForAll(static handle => handle.IsHeld);
 
-    public override CoordTransaction CreateGuardedTransaction() => Guard(client, handles);
-
-    public static CoordTransaction Guard(ICoordClient client, List<CoordHandle> handles) =>
-        handles.Aggregate(client.CreateTransaction(), static (guarded, handle) => guarded.Check(handle.Path));
+    public override CoordTransaction CreateGuardedTransaction() => handles.Aggregate(
+        client.CreateTransaction(), static (guarded, handle) => ((HeldZnode)handle).Guard(guarded));
 
     public override async ValueTask DisposeAsync()
     {

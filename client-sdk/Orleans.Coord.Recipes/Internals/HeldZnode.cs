@@ -50,7 +50,11 @@ internal sealed class HeldZnode : CoordHandle
         && !_client.SessionLost.IsCancellationRequested
         && !HandleLostToken.IsCancellationRequested;
 
-    public override CoordTransaction CreateGuardedTransaction() => _client.CreateTransaction().Check(Path);
+    public override CoordTransaction CreateGuardedTransaction() => Guard(_client.CreateTransaction());
+
+    /// <summary>Adds the check that this is still held.</summary>
+    public CoordTransaction Guard(CoordTransaction transaction) =>
+        (HasSharedName ? transaction.IfCreatedAt(Path, FencingToken) : transaction).Check(Path);
 
     public override async ValueTask DisposeAsync()
     {

@@ -51,18 +51,17 @@ internal static class OwnNode
 
     /// <summary>
     /// Creates a recipe's own znode if it is missing. Its parents are persistent in any case: an application may keep
-    /// data in them, which would go with a container.
+    /// data in them, which ZooKeeper would delete with a container.
     /// </summary>
-    public static async Task EnsureAsync(
-        ICoordClient client, string path, CreateMode mode, ReadOnlyMemory<byte> data = default)
+    public static async Task EnsureAsync(ICoordClient client, string path, CreateMode mode)
     {
-        if (path == "/" || (mode == CreateMode.Persistent && data.IsEmpty))
+        if (path == "/" || mode == CreateMode.Persistent)
         {
             await client.EnsurePathAsync(path).ConfigureAwait(false);
             return;
         }
 
-        while ((await client.TryCreateAsync(path, data, mode).ConfigureAwait(false)).Code == CoordErrorCode.NoNode)
+        while ((await client.TryCreateAsync(path, default, mode).ConfigureAwait(false)).Code == CoordErrorCode.NoNode)
         {
             await client.EnsurePathAsync(Paths.ParentOf(path)).ConfigureAwait(false);
         }
@@ -197,7 +196,8 @@ internal static class OwnNode
                 unsure = true;
                 await build().CommitAsync().ConfigureAwait(false);
                 Stat? stat = await InsistAsync(client, () => client.ExistsAsync(path)).ConfigureAwait(false);
-                return stat is { } made ? new CreatedZnode(path, made) : null;
+                // If somebody has deleted it at once, this may be the next owner's znode, with that owner's token.
+                return stat is { } made && made.EphemeralOwner == client.SessionId ? new(path, made) : null;
             }
             catch (TransactionFailedException e) when (e.Code is CoordErrorCode.NoNode or CoordErrorCode.NodeExists)
             {
@@ -225,11 +225,15 @@ internal static class OwnNode
         {
             try
             {
-                // It may be gone already, and another session's znode may have the same name.
-                if (!unsure || (await ReadOwnAsync(client, path).ConfigureAwait(false) is { } node
-                    && (czxid is null || node.Stat.Czxid == czxid || node.Stat.Czxid == 0)))
+                if (!unsure)
                 {
                     await client.TryDeleteAsync(path).ConfigureAwait(false);
+                }
+                else if (await ReadOwnAsync(client, path).ConfigureAwait(false) is { } node
+                    && (czxid is null || node.Stat.Czxid == czxid || node.Stat.Czxid == 0))
+                {
+                    // It might have been gone already, and another session's znode may have the same name.
+                    await DeleteFoundAsync(client, node).ConfigureAwait(false);
                 }
 
                 return;
@@ -254,6 +258,10 @@ internal static class OwnNode
             await DeleteAsync(client, node.Path).ConfigureAwait(false);
         }
     }
+
+    // The czxid is 0 if the znode may not be read.
+    private static Task<CoordResult> DeleteFoundAsync(ICoordClient client, CreatedZnode node) =>
+        node.Stat.Czxid == 0 ? client.TryDeleteAsync(node.Path) : client.TryDeleteSameAsync(node.Path, node.Stat);
 
     // A client that has failed throws SystemError for ever.
     private static bool IsRefusedForNow(ICoordClient client, CoordException e) =>
@@ -284,7 +292,7 @@ internal static class OwnNode
             if (await ReadOwnAsync(client, path).ConfigureAwait(false) is { } node
                 && (node.Stat.Czxid == 0 || node.Stat.Czxid == (czxid ??= node.Stat.Czxid)))
             {
-                await client.TryDeleteAsync(path).ConfigureAwait(false);
+                await DeleteFoundAsync(client, node).ConfigureAwait(false);
             }
         });
 

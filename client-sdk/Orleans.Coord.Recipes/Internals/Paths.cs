@@ -17,11 +17,7 @@ internal static class Paths
         string path, [CallerArgumentExpression(nameof(path))] string? parameter = null)
     {
         ArgumentNullException.ThrowIfNull(path, parameter);
-        return ZnodePath.IsValid(Encoding.UTF8.GetBytes(path))
-            ? path
-            : throw new ArgumentException(
-                $"'{path}' is not a valid path. A path begins with a slash and ends with a name: /locks/report",
-                parameter);
+        return ZnodePath.IsValid(Encoding.UTF8.GetBytes(path)) ? path : throw ZnodeName.InvalidPath(path, parameter);
     }
 
     /// <summary>Refuses text that cannot name one znode.</summary>
@@ -33,7 +29,7 @@ internal static class Paths
         ArgumentException.ThrowIfNullOrEmpty(name, parameter);
         return !name.Contains('/', StringComparison.Ordinal) && ZnodePath.IsValid(Encoding.UTF8.GetBytes("/" + name))
             ? name
-            : throw new ArgumentException($"'{name}' is not a valid name. A name has no slash", parameter);
+            : throw new ArgumentException($"'{name}' is not a valid name. {ZnodeName.FaultOf(name)}", parameter);
     }
 
     /// <summary>A name that no other call will ever use.</summary>

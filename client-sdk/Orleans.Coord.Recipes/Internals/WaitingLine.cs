@@ -140,7 +140,7 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
     private string Prefix(LockPart part) => (options.Layout, part) switch
     {
         (LockLayout.Kazoo, LockPart.Read) => Paths.Unique() + "__rlock__",
-        (LockLayout.Kazoo, _) => Paths.Unique() + "__lock__",
+        (LockLayout.Kazoo, _) => Paths.Unique() + options.NameNote + "__lock__",
         (LockLayout.ZooKeeperNetEx, LockPart.Leader) => "n_",
         (LockLayout.ZooKeeperNetEx, LockPart.Read) => $"x-{Paths.Unique()}-read-",
         (LockLayout.ZooKeeperNetEx, _) => $"x-{Paths.Unique()}-lock-",

@@ -20,8 +20,7 @@ public sealed class MultiLockTests : RecipeTest
         await single.DisposeAsync();
         await using CoordMultiHandle handle = await waiting.Soon();
         Assert.True(handle.IsHeld);
-        Assert.True(handle.FencingToken > single.FencingToken);
-        Assert.True(handle.FencingToken > handle.Handles.Max(h => h.FencingToken));
+        Assert.True(handle.FencingTokenOf("/locks/b") > single.FencingToken);
         await other.SyncAsync();
         Assert.Null(await new CoordLock(other, "/locks/c").TryAcquireAsync());
         await handle.DisposeAsync();
@@ -44,7 +43,7 @@ public sealed class MultiLockTests : RecipeTest
         CoordMultiHandle earlier = await first.Soon();
         await earlier.DisposeAsync();
         await using CoordMultiHandle later = await second.Soon();
-        Assert.True(later.FencingToken > earlier.FencingToken);
+        Assert.True(later.FencingTokenOf("/l/b") > earlier.FencingTokenOf("/l/b"));
     }
 
     [ServerFact]

@@ -62,10 +62,11 @@ public sealed class SemaphoreTests : RecipeTest
     }
 
     [ServerFact]
-    public async Task Refuses_to_be_used_with_another_number_of_places()
+    public async Task Each_contender_counts_with_its_own_number_of_places()
     {
-        await (await new CoordSemaphore(Client, Path, 2).AcquireAsync()).DisposeAsync();
-        await Assert.ThrowsAsync<InvalidOperationException>(() => new CoordSemaphore(Client, Path, 3).AcquireAsync());
+        await using CoordHandle first = await new CoordSemaphore(Client, Path, 1).AcquireAsync();
+        await using CoordHandle second = await new CoordSemaphore(Client, Path, 2).AcquireAsync();
+        Assert.Null(await new CoordSemaphore(Client, Path, 2).TryAcquireAsync());
     }
 
     [ServerFact]

@@ -17,14 +17,17 @@ namespace Orleans.Coord.Locks;
 /// <summary>Takes the lock; disposing what it returns gives it back.</summary>
 internal delegate ValueTask<IAsyncDisposable> Acquire();
 
+/// <summary>Makes one caller's lock with a name.</summary>
+internal delegate Acquire Contender(string name);
+
 /// <summary>Each library's lock as its documentation uses it, all contenders on one client.</summary>
 internal static class Locks
 {
     // As long as the SDK's session time-out.
     private const int LeaseSeconds = 10;
 
-    /// <summary>Connects; what it returns makes a contender for the lock with a name.</summary>
-    public static Task<Func<string, Task<Acquire>>> OpenAsync(string kind, string address) => kind switch
+    /// <summary>Connects; what it returns makes a contender.</summary>
+    public static Task<Func<Task<Contender>>> OpenAsync(string kind, string address) => kind switch
     {
         "coord" => CoordAsync(address, inBackground: false),
         "coord-background" => CoordAsync(address, inBackground: true),
@@ -35,49 +38,54 @@ internal static class Locks
         _ => throw new ArgumentException($"There is no lock '{kind}'", nameof(kind)),
     };
 
-    private static async Task<Func<string, Task<Acquire>>> CoordAsync(string address, bool inBackground)
+    private static async Task<Func<Task<Contender>>> CoordAsync(string address, bool inBackground)
     {
         CoordClient client = await CoordClient.ConnectAsync(address).ConfigureAwait(false);
-        return name =>
+        return Alike(name =>
         {
             var mutex = new CoordLock(client, "/" + name, new() { ReleaseInBackground = inBackground });
-            return Task.FromResult<Acquire>(async () => await mutex.AcquireAsync().ConfigureAwait(false));
-        };
+            return async () => await mutex.AcquireAsync().ConfigureAwait(false);
+        });
     }
 
-    private static Func<string, Task<Acquire>> Postgres(string address) => name =>
+    private static Func<Task<Contender>> Postgres(string address) => Alike(name =>
     {
         var mutex = new PostgresDistributedLock(new PostgresAdvisoryLockKey(name, allowHashing: true), address);
-        return Task.FromResult<Acquire>(async () => await mutex.AcquireAsync().ConfigureAwait(false));
-    };
+        return async () => await mutex.AcquireAsync().ConfigureAwait(false);
+    });
 
-    private static async Task<Func<string, Task<Acquire>>> RedisAsync(string address)
+    private static async Task<Func<Task<Contender>>> RedisAsync(string address)
     {
         ConnectionMultiplexer redis = await ConnectionMultiplexer.ConnectAsync(address).ConfigureAwait(false);
-        return name =>
+        return Alike(name =>
         {
             var mutex = new RedisDistributedLock(name, redis.GetDatabase());
-            return Task.FromResult<Acquire>(async () => await mutex.AcquireAsync().ConfigureAwait(false));
-        };
+            return async () => await mutex.AcquireAsync().ConfigureAwait(false);
+        });
     }
 
-    private static Func<string, Task<Acquire>> Etcd(string address)
+    private static Func<Task<Contender>> Alike(Contender contender) => () => Task.FromResult(contender);
+
+    private static Func<Task<Contender>> Etcd(string address)
     {
         var client = new EtcdClient(
             address, configureChannelOptions: static channel => channel.Credentials = ChannelCredentials.Insecure);
-        return async name =>
+        return async () =>
         {
             // The lock's key is made of the lease: each contender has its own.
             LeaseGrantResponse lease =
                 await client.LeaseGrantAsync(new LeaseGrantRequest { TTL = LeaseSeconds }).ConfigureAwait(false);
             _ = client.LeaseKeepAlive(lease.ID, CancellationToken.None);
-            var request = new LockRequest { Name = ByteString.CopyFromUtf8(name), Lease = lease.ID };
-            return async () => new EtcdHandle(client, (await client.LockAsync(request).ConfigureAwait(false)).Key);
+            return name =>
+            {
+                var request = new LockRequest { Name = ByteString.CopyFromUtf8(name), Lease = lease.ID };
+                return async () => new EtcdHandle(client, (await client.LockAsync(request).ConfigureAwait(false)).Key);
+            };
         };
     }
 
     // One embedded node, which syncs its log. It has no line of waiters, so contenders ask again every millisecond.
-    private static async Task<Func<string, Task<Acquire>>> KahunaAsync(string folder)
+    private static async Task<Func<Task<Contender>>> KahunaAsync(string folder)
     {
         var node = new EmbeddedKahunaNode(
             new EmbeddedKahunaOptions
@@ -89,12 +97,8 @@ internal static class Locks
             },
             NullLoggerFactory.Instance);
         await node.StartAsync(CancellationToken.None).ConfigureAwait(false);
-        return async name =>
-        {
-            await node.WaitForLeaderForKeyAsync(name, CancellationToken.None).ConfigureAwait(false);
-            var handle = new KahunaHandle(node.Kahuna, name);
-            return handle.AcquireAsync;
-        };
+        await node.WaitForLeaderForKeyAsync("race", CancellationToken.None).ConfigureAwait(false);
+        return Alike(name => new KahunaHandle(node.Kahuna, name).AcquireAsync);
     }
 
     private sealed class KahunaHandle(IKahuna kahuna, string name) : IAsyncDisposable

@@ -21,6 +21,15 @@ internal sealed class SharedStore
     /// <summary>What a write of so many bytes throws; null for nothing.</summary>
     public Func<int, Exception?> Refuses { get; set; } = static _ => null;
 
+    /// <summary>
+    /// Runs in the midst of each insert, with its key. Like Orleans' tables, the store looks for the row before that,
+    /// and two inserts that both saw none make two rows.
+    /// </summary>
+    public Func<string, Task>? DuringInsert { get; set; }
+
+    /// <summary>The keys with two rows. Reading them fails, as on PostgreSQL.</summary>
+    public ConcurrentDictionary<string, bool> Doubled { get; } = [];
+
     public bool IsAway { get; set; }
 
     public bool IgnoresEtags { get; set; }
@@ -65,19 +74,35 @@ internal sealed class SharedStore
 
         public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) => CallAsync(() =>
         {
+            if (store.Doubled.ContainsKey($"{grainId}"))
+            {
+                throw new InvalidOperationException("Sequence contains more than one element");
+            }
+
             (BinaryData? data, grainState.ETag) = store._rows.GetValueOrDefault($"{grainId}");
             grainState.RecordExists = data is not null;
             grainState.State = data is null ? grainState.State : serializer.Deserialize<T>(data)!;
         });
 
-        public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) => CallAsync(() =>
+        public async Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState)
         {
-            BinaryData data = serializer.Serialize(grainState.State);
-            grainState.ETag = store.Refuses(data.ToMemory().Length) is { } refusal
-                ? throw refusal
-                : Put($"{grainId}", data, grainState.ETag);
-            grainState.RecordExists = true;
-        });
+            string key = $"{grainId}";
+            bool sawNoRow = store.DuringInsert is not null && grainState.ETag is null && !store.Rows.ContainsKey(key);
+            await (sawNoRow ? store.DuringInsert!(key) : Task.CompletedTask);
+            await CallAsync(() =>
+            {
+                if (sawNoRow && store._rows.Remove(key))
+                {
+                    store.Doubled[key] = true;
+                }
+
+                BinaryData data = serializer.Serialize(grainState.State);
+                grainState.ETag = store.Refuses(data.ToMemory().Length) is { } refusal
+                    ? throw refusal
+                    : Put(key, data, grainState.ETag);
+                grainState.RecordExists = true;
+            });
+        }
 
         public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) => CallAsync(() =>
         {

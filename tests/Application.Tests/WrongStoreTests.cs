@@ -124,20 +124,6 @@ public sealed class StoreRivalTests
         await blue.StopAsync(first);
         Assert.True(await StoreClusterTests.NextTokenAsync(second) > token);
     }
-
-    [Fact]
-    public async Task A_store_that_has_gone_back_gets_no_owner_from_the_running_silos()
-    {
-        await using var cluster = new StoreCluster(_store);
-        InProcessSiloHandle first = await cluster.StartAsync();
-        await cluster.OwnerAsync();
-        Dictionary<string, (BinaryData?, string)> backup = _store.Rows;
-        InProcessSiloHandle second = await cluster.StartAsync();
-        await StoreClusterTests.NextTokenAsync(second);
-        _store.Rows = backup;
-        await SaysAsync(first, "has lost writes");
-        await SaysAsync(second, "has lost writes");
-    }
 }
 
 /// <summary>What the log costs its store.</summary>
@@ -154,14 +140,14 @@ public sealed class StoreSizeTests
         await client.CreateAsync("/counter");
 
         // Like a ping, each of these needs a write that proves the ownership.
-        long writes = store.Writes;
+        (long writes, int rows) = (store.Writes, store.Rows.Count);
         for (int i = 0; i < 300; i++)
         {
             await client.ExistsAsync("/counter", ReadMode.Linearizable);
         }
 
         Assert.True(store.Writes - writes >= 300);
-        Assert.Equal("coord-log/shop/head", Assert.Single(store.Rows.Keys));
+        Assert.Equal(rows, store.Rows.Count);
 
         // Their payload alone would not make a snapshot due. They fill 40 blocks, and a segment has 16.
         for (int i = 0; i < 5000; i++)

@@ -18,6 +18,9 @@ internal enum OwnershipState
     /// <summary>No owner answers, and the log needs a feature level that this silo lacks.</summary>
     TooOld,
 
+    /// <summary>Only silos that do not answer could tell whether the store has lost writes.</summary>
+    Unsure,
+
     /// <summary>The store has lost writes. An owner would give the same fencing tokens out again.</summary>
     RolledBack,
 }
@@ -31,6 +34,9 @@ internal enum OwnershipAction
     /// <summary>Calls the owner that the head names.</summary>
     Probe,
 
+    /// <summary>Asks the other running silos what they remember.</summary>
+    Ask,
+
     /// <summary>Claims exactly the head that it has just read, and runs the log if it wins.</summary>
     Claim,
 }
@@ -39,9 +45,9 @@ internal enum OwnershipAction
 internal readonly record struct OwnershipStep(OwnershipAction Action, int AfterMs = 0);
 
 /// <summary>
-/// Decides when a silo takes over a log in grain storage. The host begins with a read, does one step at a time, and
-/// tells how it went. Safety does not depend on these times: the head's etag fences a former owner. They only keep a
-/// living owner in place, and replace a dead one while the clients still trust their sessions.
+/// Decides when a silo takes over a log in grain storage. The host begins with <see cref="First"/>, does one step
+/// at a time, and tells how it went. Safety does not depend on these times: the head's etag fences a former owner. They
+/// only keep a living owner in place, and replace a dead one while the clients still trust their sessions.
 /// </summary>
 /// <param name="own">This silo, with the highest feature level that it can run.</param>
 internal sealed class Ownership(OwnerNote own)
@@ -76,6 +82,11 @@ internal sealed class Ownership(OwnerNote own)
     private long _readAtMs;
     private long _notBeforeMs = long.MinValue;
     private int _failures;
+    private bool _hasAsked;
+    private bool _isUnsure;
+
+    /// <summary>A new silo learns at once what the others remember, because they may be the next to stop.</summary>
+    public static OwnershipStep First => new(OwnershipAction.Ask);
 
     /// <summary>What the last step has shown.</summary>
     public OwnershipState State { get; private set; }
@@ -83,8 +94,14 @@ internal sealed class Ownership(OwnerNote own)
     /// <summary>The head as it was last read; null if there was none.</summary>
     public SeenHead? Head { get; private set; }
 
-    /// <summary>The newest head that is known to have been in the store.</summary>
-    public HeadMark Newest { get; private set; }
+    /// <summary>What this silo has seen, or has heard from others.</summary>
+    public LogMemory Memory { get; private set; } = LogMemory.None;
+
+    /// <summary>
+    /// Whether a running silo has seen the head's owner serve. If none has, nobody can tell whether the store has lost
+    /// writes. Whoever claims such a head must raise the zxid to the clock before it serves.
+    /// </summary>
+    public bool IsHeadKnown => Head?.Mark.Epoch == Memory.ServedEpoch;
 
     /// <summary>
     /// What this silo writes when it claims. The level stays, so that older silos can serve again after a newer one.
@@ -94,11 +111,11 @@ internal sealed class Ownership(OwnerNote own)
     /// <summary>The store has answered a read.</summary>
     /// <param name="nowMs">The time of the answer.</param>
     /// <param name="head">Null if there is none.</param>
-    /// <param name="seniority">This silo's place in its cluster.</param>
-    public OwnershipStep Read(long nowMs, SeenHead? head, Seniority seniority)
+    /// <param name="isYoungest">Whether no other active silo started later, apart from the head's owner.</param>
+    public OwnershipStep Read(long nowMs, SeenHead? head, bool isYoungest)
     {
         HeadMark mark = head?.Mark ?? default;
-        if (mark.IsBefore(Newest))
+        if (mark.IsBefore(Memory.Newest))
         {
             (State, _watched) = (OwnershipState.RolledBack, null);
             return new(OwnershipAction.Read, PulseMs);
@@ -106,10 +123,20 @@ internal sealed class Ownership(OwnerNote own)
 
         bool hasChanged = mark != _watched;
         _unchangedMs = hasChanged ? 0 : _unchangedMs + Math.Min(nowMs - _readAtMs, MostCreditMs);
-        (Head, Newest, _watched, _readAtMs) = (head, mark, mark, nowMs);
+        (Head, Memory, _watched, _readAtMs) = (head, Memory with { Newest = mark }, mark, nowMs);
+        (_hasAsked, _isUnsure) = (_hasAsked && !hasChanged, _isUnsure && !hasChanged);
         bool isStrange = head is not null && head.Note.Cluster != own.Cluster;
         State = isStrange ? OwnershipState.OtherCluster : OwnershipState.Watching;
-        if (_unchangedMs >= PatienceFor(head?.Note, seniority) && nowMs >= _notBeforeMs)
+        long leftMs = PatienceFor(head?.Note, isYoungest) - _unchangedMs;
+
+        // A dead owner lets the question wait for as long as a probe. That time is part of the patience.
+        if (!_hasAsked && leftMs <= (hasChanged ? 0 : ProbeMs))
+        {
+            State = _isUnsure ? OwnershipState.Unsure : State;
+            return new(OwnershipAction.Ask);
+        }
+
+        if (leftMs <= 0 && nowMs >= _notBeforeMs)
         {
             if (Claim.Level <= own.Level)
             {
@@ -137,12 +164,31 @@ internal sealed class Ownership(OwnerNote own)
             : new(OwnershipAction.Read, ProbeMs);
     }
 
+    /// <summary>The other silos were asked.</summary>
+    /// <param name="answers">What each remembers; null for one that may run, but is silent.</param>
+    public OwnershipStep Asked(IReadOnlyList<LogMemory?> answers)
+    {
+        Memory = answers.Aggregate(Memory, static (known, answer) => known.With(answer ?? LogMemory.None));
+        _hasAsked = HasHeardEnough(answers);
+        _isUnsure = !_hasAsked;
+
+        // What they remember may be newer than the last read.
+        return new(OwnershipAction.Read, _hasAsked ? 0 : WatchMs);
+    }
+
+    /// <summary>
+    /// Whether silent silos need not be waited for, because this one or another has followed the log. Otherwise the
+    /// wait ends when they answer, or Orleans declares them dead.
+    /// </summary>
+    public bool HasHeardEnough(IReadOnlyList<LogMemory?> answers) => Memory.ServedEpoch > 0
+        || answers.Any(static answer => answer?.ServedEpoch > 0) || answers.All(static answer => answer is not null);
+
     /// <summary>A probe has ended.</summary>
     /// <param name="quietMs">How long ago the owner wrote the head; null unless it has said that it serves.</param>
-    /// <param name="known">The newest head that it knows; the default without an answer.</param>
-    public OwnershipStep Probed(long? quietMs, HeadMark known)
+    /// <param name="known">What it remembers; null without an answer.</param>
+    public OwnershipStep Probed(long? quietMs, LogMemory? known)
     {
-        Learn(known);
+        Memory = Memory.With(known ?? LogMemory.None);
         if (quietMs <= PulseMs + ProbeMs)
         {
             (State, _watched) = (OwnershipState.Following, null);
@@ -157,28 +203,26 @@ internal sealed class Ownership(OwnerNote own)
     /// <summary>The claim was lost, or this silo's time as the owner is over.</summary>
     /// <param name="nowMs">The time.</param>
     /// <param name="written">The last head that it has written; the default for none.</param>
+    /// <param name="hasServed">Whether it has come as far as to serve.</param>
     /// <param name="hasFailed">Whether it could not run the log. Another silo may have more luck.</param>
-    public OwnershipStep Ended(long nowMs, HeadMark written, bool hasFailed)
+    public OwnershipStep Ended(long nowMs, HeadMark written, bool hasServed, bool hasFailed)
     {
-        Learn(written);
+        Memory = Memory.With(new(written, hasServed ? written.Epoch : 0));
         _failures = Math.Min(nowMs - _readAtMs > ForgivenAfterMs ? 0 : _failures, MostDoublings) + (hasFailed ? 1 : 0);
         _notBeforeMs = hasFailed ? nowMs + (WatchMs << _failures) : _notBeforeMs;
         (State, _watched) = (OwnershipState.Watching, null);
-        return new(OwnershipAction.Read);
+
+        // Another silo is about to make the first head.
+        return new(OwnershipAction.Read, Head is null && written == default ? WatchMs : 0);
     }
 
-    private void Learn(HeadMark mark) => Newest = Newest.IsBefore(mark) ? mark : Newest;
-
-    private int PatienceFor(OwnerNote? owner, Seniority seniority) => owner switch
+    private int PatienceFor(OwnerNote? owner, bool isYoungest) => owner switch
     {
-        // Orleans' table for PostgreSQL lets two first inserts succeed, so the oldest silo makes the head alone. A
-        // younger one may have been the oldest a moment ago.
-        null when seniority.Older == 0 => seniority.Younger == 0 ? 0 : TurnMs,
-        null => StrangerMs + (seniority.Older * PatienceMs),
+        null => 0,
         _ when owner.Cluster != own.Cluster => StrangerMs,
 
         // A deployment stops the youngest silo last, so the log moves only once or twice.
-        { IsReleased: true } => seniority.Younger == 0 ? 0 : TurnMs,
+        { IsReleased: true } => isYoungest ? 0 : TurnMs,
         _ when owner.Silo == own.Silo => 0,
         _ => PatienceMs,
     };

@@ -2,11 +2,13 @@ namespace Orleans.Coord.Replication.Owner;
 
 /// <summary>Names one state of the head record. The default stands for no record.</summary>
 /// <param name="Epoch">Rises with each owner.</param>
-/// <param name="Sequence">Rises with each write.</param>
+/// <param name="Sequence">Rises with each write, whoever the owner is.</param>
 internal readonly record struct HeadMark(long Epoch, long Sequence)
 {
-    /// <summary>Whether a store that loses nothing has had this state before the other one.</summary>
-    public bool IsBefore(HeadMark other) => Epoch != other.Epoch ? Epoch < other.Epoch : Sequence < other.Sequence;
+    /// <summary>
+    /// Whether this head lacks writes that the other one has. A new claim of a head that went back still lacks them.
+    /// </summary>
+    public bool IsBefore(HeadMark other) => Epoch < other.Epoch || Sequence < other.Sequence;
 }
 
 /// <summary>What the head record says about the ownership.</summary>
@@ -31,7 +33,16 @@ internal sealed record OwnerNote(string Silo, string Cluster, byte Level, bool I
         $"{Silo} {Uri.EscapeDataString(Cluster)} {Level} {(IsReleased ? Released : "owns")}";
 }
 
-/// <summary>A silo's place among the other silos of its cluster, by the time of their start.</summary>
-/// <param name="Older">Those that are active or joining, and started earlier.</param>
-/// <param name="Younger">Those that are active and started later, without an owner that has released the log.</param>
-internal readonly record struct Seniority(int Older, int Younger);
+/// <summary>What a running silo remembers of the log. The store may have forgotten it.</summary>
+/// <param name="Newest">The newest head that is known to have been in the store.</param>
+/// <param name="ServedEpoch">The newest epoch whose owner is known to have served; 0 for none.</param>
+internal sealed record LogMemory(HeadMark Newest, long ServedEpoch)
+{
+    /// <summary>That of a silo which has just started.</summary>
+    public static LogMemory None { get; } = new(default, 0);
+
+    /// <summary>What two silos remember together.</summary>
+    public LogMemory With(LogMemory other) => new(
+        new(Math.Max(Newest.Epoch, other.Newest.Epoch), Math.Max(Newest.Sequence, other.Newest.Sequence)),
+        Math.Max(ServedEpoch, other.ServedEpoch));
+}

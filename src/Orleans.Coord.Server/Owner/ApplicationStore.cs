@@ -22,6 +22,7 @@ internal sealed class ApplicationStore(
 
     private readonly GrainRecordStore _records = new(storage, "coord-log", serviceId, TimeSpan.FromSeconds(5));
 
+    private FoundersDoor? _door;
     private string? _outage;
     private volatile string? _refusal;
 
@@ -85,6 +86,9 @@ internal sealed class ApplicationStore(
             "its head record names no silo, so something else has written it. Choose another ServiceId.");
         return (record, new SeenHead(new HeadMark(head.Epoch, head.Sequence), note));
     }
+
+    /// <inheritdoc cref="FoundersDoor.TryPassAsync"/>
+    public Task<bool> MayFoundAsync() => (_door ??= new(_records)).TryPassAsync();
 
     /// <summary>The disk for one claim.</summary>
     public RecordDisk NewDisk(OwnerNote note) => new(_records, note.ToString(), Note)

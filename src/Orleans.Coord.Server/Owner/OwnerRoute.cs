@@ -44,10 +44,14 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
     /// <summary>Whether the owner's tree was full at its last report.</summary>
     public bool IsFull => _isFull;
 
+    /// <summary>Asks a silo for its report; null if its log is not in grain storage.</summary>
+    public static Task<OwnerReport?> CallAsync(IGrainFactory grains, SiloAddress silo) =>
+        Task.Run(() => grains.GetGrain<IOwnerGrain>(silo.ToParsableString()).ProbeAsync());
+
     /// <summary>Asks a silo for its report; null if it gives none. Never fails.</summary>
     public static async Task<OwnerReport?> AskAsync(IGrainFactory grains, SiloAddress silo)
     {
-        Task<OwnerReport?> asking = Task.Run(() => grains.GetGrain<IOwnerGrain>(silo.ToParsableString()).ProbeAsync());
+        Task<OwnerReport?> asking = CallAsync(grains, silo);
         await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         return asking.IsCompletedSuccessfully ? await asking : null;
     }

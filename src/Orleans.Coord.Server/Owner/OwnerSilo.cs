@@ -36,7 +36,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     private volatile OwnerRoute _route;
     private volatile Tenure? _serving;
     private volatile string? _waits;
-    private volatile Tuple<HeadMark> _newest = new(default);
+    private volatile LogMemory _memory = LogMemory.None;
     private ApplicationStore? _store;
     private StoredRecord? _record;
 
@@ -75,10 +75,10 @@ internal sealed class OwnerSilo : IOwnerSilo
     public OwnerReport Report()
     {
         Tenure? serving = _serving;
-        HeadMark newest = serving?.Written ?? _newest.Item1;
+        HeadMark newest = serving?.Written ?? _memory.Newest;
         return new(
             serving is null ? 0 : newest.Epoch, serving?.QuietMs ?? 0, newest.Epoch, newest.Sequence, _own.Level,
-            serving?.IsFull == true);
+            serving?.IsFull == true, serving is null ? _memory.ServedEpoch : newest.Epoch);
     }
 
     public bool TryServe(long epoch, CarriedClient client)
@@ -107,7 +107,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         try
         {
             await CheckAsync(store, stop);
-            for (OwnershipStep step = new(OwnershipAction.Read); ;)
+            for (OwnershipStep step = Ownership.First; ;)
             {
                 // A connection that the owner has not taken is a reason to probe it at once.
                 await (_ownership.State == OwnershipState.Following
@@ -117,9 +117,10 @@ internal sealed class OwnerSilo : IOwnerSilo
                 {
                     OwnershipAction.Read => ReadAsync(store, stop),
                     OwnershipAction.Probe => ProbeAsync(store, stop),
+                    OwnershipAction.Ask => AskAsync(stop),
                     _ => OwnAsync(store, stop),
                 });
-                _newest = new(_ownership.Newest);
+                _memory = _ownership.Memory;
                 TellWhyItWaits();
             }
         }
@@ -182,7 +183,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
 
         _record = found?.Record;
-        OwnershipStep next = _ownership.Read(Environment.TickCount64, found?.Head, SeniorityBeside(found?.Head.Note));
+        OwnershipStep next = _ownership.Read(Environment.TickCount64, found?.Head, IsYoungestBeside(found?.Head.Note));
         if (_ownership.Head is ({ } mark, { IsReleased: false } note) && mark.Epoch > _route.Epoch
             && note.Silo != _own.Silo)
         {
@@ -211,8 +212,7 @@ internal sealed class OwnerSilo : IOwnerSilo
             route.Hold();
         }
 
-        OwnershipStep next = _ownership.Probed(
-            serves ? report!.QuietMs : null, report is null ? default : new(report.Epoch, report.Sequence));
+        OwnershipStep next = _ownership.Probed(serves ? report!.QuietMs : null, MemoryOf(report));
         if (_ownership.State == OwnershipState.Following)
         {
             store.NoteCured();
@@ -221,6 +221,35 @@ internal sealed class OwnerSilo : IOwnerSilo
         return next;
     }
 
+    private async Task<OwnershipStep> AskAsync(CancellationToken stop)
+    {
+        // An owner that has released the log may be gone already, and has written all that it knows.
+        string? gone = _ownership.Head?.Note is { IsReleased: true } note ? note.Silo : null;
+        Task<OwnerReport?>[] calls = [.. _membership.CurrentSnapshot.Members.Values
+            .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(Self)
+                && silo.SiloAddress.ToParsableString() != gone)
+            .Select(silo => OwnerRoute.CallAsync(_grains, silo.SiloAddress))];
+        Task all = Task.WhenAll(calls);
+        all.Ignore();
+        do
+        {
+            await all.WaitAsync(TimeSpan.FromMilliseconds(Ownership.ProbeMs), stop)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            stop.ThrowIfCancellationRequested();
+        }
+        while (!all.IsCompleted && !_ownership.HasHeardEnough(Answers()));
+
+        return _ownership.Asked(Answers());
+
+        // A call that fails without a time-out has met a process that is gone, or a silo without this log.
+        LogMemory?[] Answers() => Array.ConvertAll(calls, static call =>
+            !call.IsCompleted || call.Exception?.InnerException is TimeoutException ? null
+            : MemoryOf(call.IsCompletedSuccessfully ? call.Result : null) ?? LogMemory.None);
+    }
+
+    private static LogMemory? MemoryOf(OwnerReport? report) => report is null ? null
+        : new(new(report.Epoch, report.Sequence), Math.Max(report.ServedEpoch, report.LastServedEpoch));
+
     private async Task<OwnershipStep> OwnAsync(ApplicationStore store, CancellationToken stop)
     {
         long began = Environment.TickCount64;
@@ -228,7 +257,8 @@ internal sealed class OwnerSilo : IOwnerSilo
         Exception? failure = null;
         try
         {
-            if (await tenure.TryBeginAsync(_record, _settings, _loggers, stop))
+            if ((_record is not null || await store.MayFoundAsync().WaitAsync(stop))
+                && await tenure.TryBeginAsync(_record, _ownership.IsHeadKnown, _settings, _loggers, stop))
             {
                 store.NoteCured();
                 await ServeAsync(tenure, began, stop);
@@ -241,6 +271,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
 
         await tenure.ReleaseAsync();
+        _memory = _memory.With(MemoryOf(Report())!);
         bool hasServed = Interlocked.Exchange(ref _serving, null) is not null;
         if (hasServed)
         {
@@ -265,7 +296,7 @@ internal sealed class OwnerSilo : IOwnerSilo
             Note(store, failure);
         }
 
-        return _ownership.Ended(Environment.TickCount64, tenure.Written, failure is not null);
+        return _ownership.Ended(Environment.TickCount64, tenure.Written, hasServed, failure is not null);
     }
 
     // Returns only to raise the feature level, which a running replica cannot do.
@@ -310,15 +341,9 @@ internal sealed class OwnerSilo : IOwnerSilo
         return last.EndAsync();
     }
 
-    private Seniority SeniorityBeside(OwnerNote? owner)
-    {
-        ClusterMember[] silos = [.. _membership.CurrentSnapshot.Members.Values];
-        return new(
-            silos.Count(silo => silo.Status is SiloStatus.Active or SiloStatus.Joining
-                && silo.SiloAddress.CompareTo(Self) < 0),
-            silos.Count(silo => silo.Status == SiloStatus.Active && silo.SiloAddress.CompareTo(Self) > 0
-                && silo.SiloAddress.ToParsableString() != owner?.Silo));
-    }
+    private bool IsYoungestBeside(OwnerNote? owner) => !_membership.CurrentSnapshot.Members.Values.Any(
+        silo => silo.Status == SiloStatus.Active && silo.SiloAddress.CompareTo(Self) > 0
+            && silo.SiloAddress.ToParsableString() != owner?.Silo);
 
     private void TellWhyItWaits()
     {
@@ -331,6 +356,9 @@ internal sealed class OwnerSilo : IOwnerSilo
             OwnershipState.TooOld =>
                 $"The log needs feature level {note!.Level}, and this silo knows only {_own.Level}. Start a silo of "
                 + "the newer version, or remove the setting FeatureLevel.",
+            OwnershipState.Unsure =>
+                "Other silos do not answer, and only they could tell whether the store has lost writes. This silo "
+                + "takes the log over when they answer, or when Orleans declares them dead.",
             OwnershipState.RolledBack =>
                 "The store has lost writes that it had confirmed, so fencing tokens would be given out again. Bring "
                 + "its newest state back. To go on without these writes, stop all silos, and start them again.",

@@ -18,6 +18,9 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
     // The data must be found again under any ClusterId.
     private const string Folder = "/coord";
 
+    // For so many pulses, the founder of a log makes sure that the store shows its head to the others.
+    private const int FirstRereads = 30;
+
     // A store that does not answer must not hold up the silo's stop for longer.
     private static readonly TimeSpan _longestEnd = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _longestTurn = TimeSpan.FromSeconds(5);
@@ -55,11 +58,12 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
 
     /// <summary>Claims the head, and loads the replica. Returns false if the head has changed meanwhile.</summary>
     /// <param name="watched">The head as it was read; null if there was none.</param>
+    /// <param name="isKnown">See <see cref="Ownership.IsHeadKnown"/>.</param>
     /// <param name="settings">Checked settings.</param>
     /// <param name="loggers">For the replica and its gateway.</param>
     /// <param name="stop">Ends the waiting for the store.</param>
     public async Task<bool> TryBeginAsync(
-        StoredRecord? watched, CoordSettings settings, ILoggerFactory loggers, CancellationToken stop)
+        StoredRecord? watched, bool isKnown, CoordSettings settings, ILoggerFactory loggers, CancellationToken stop)
     {
         await using CancellationTokenRegistration giveUp = stop.Register(disk.StopWaiting);
         if (!await OnOwnThread(() => disk.TryClaim(watched)))
@@ -68,10 +72,15 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
         }
 
         // It begins before the loading, or the others would take a loading owner for a dead one.
-        _pulse = OnOwnThread(Pulse);
+        _pulse = OnOwnThread(() => Pulse(rereads: watched is null ? FirstRereads : 0));
 
         // The store keeps what it has confirmed. A second snapshot would only double the log that a take-over reads.
         var storage = new ReplicaStorage(disk, Folder) { SnapshotsKept = 1 };
+        if (!isKnown)
+        {
+            await OnOwnThread(() => ClockLeap.Make(settings, storage));
+        }
+
         Silo = await OnOwnThread(() => RunningSilo.Open(
             settings with { FeatureLevel = note.Level }, this, loggers, storage, new() { IsEmbedded = true }));
         Silo.Replica.Pump.Inspect(static replica => replica.Reachable(true));
@@ -128,7 +137,7 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
     private static Task<T> OnOwnThread<T>(Func<T> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    private Exception? Pulse()
+    private Exception? Pulse(int rereads)
     {
         try
         {
@@ -137,6 +146,12 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
                 if (QuietMs >= Ownership.PulseMs)
                 {
                     disk.Touch();
+                }
+
+                if (rereads > 0)
+                {
+                    rereads--;
+                    disk.RequireOwnHead();
                 }
             }
 

@@ -65,9 +65,16 @@ internal sealed class ImportTarget : ILogStoreObserver
     /// <exception cref="StorageException">It cannot be written.</exception>
     public static void Replace(string path, bool acceptTailLoss, CoordStateMachine machine, SnapshotMetadata metadata)
     {
-        var target = new ImportTarget();
         var options = new WalOptions { OwnThreads = false, AcceptTailLoss = acceptTailLoss };
         using DataDirectory directory = DataDirectory.Open(path, options, new NativeDisk());
+        Replace(directory, machine, metadata);
+    }
+
+    /// <summary>Does the same in a directory that is open, has no threads of its own, and is not started.</summary>
+    /// <exception cref="StorageException">It cannot be written.</exception>
+    public static void Replace(DataDirectory directory, CoordStateMachine machine, SnapshotMetadata metadata)
+    {
+        var target = new ImportTarget();
         directory.Start(target);
         target.Fill(directory, machine, metadata);
     }

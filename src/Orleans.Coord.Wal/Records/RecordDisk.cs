@@ -267,6 +267,22 @@ public sealed class RecordDisk : IDisk, IDisposable
         }
     }
 
+    /// <summary>
+    /// Reads the head back. If a table has two rows for it, each owner's writes succeed, but readers get only one row.
+    /// </summary>
+    /// <exception cref="DiskException">They get another head than this owner's.</exception>
+    internal void RequireOwnHead()
+    {
+        lock (_publishing)
+        {
+            CheckOwned();
+            if (!Holds(Ask(() => _store.Read(HeadName)), _head!.Value.Bytes))
+            {
+                throw _lost = WhyLost();
+            }
+        }
+    }
+
     internal void Changed() => _changed = true;
 
     internal void CheckOwned()
@@ -563,6 +579,12 @@ public sealed class RecordDisk : IDisk, IDisposable
                 {
                     // An earlier attempt may have arrived. But only a confirmed write shows that a standby has it too.
                     StoredRecord? head = attempts++ == 0 ? _head : _store.Read(HeadName);
+                    if (head is null && attempts > 1)
+                    {
+                        // The first insert may still be on its way, and a table without a unique key would take both.
+                        return false;
+                    }
+
                     if (!Holds(head, _head?.Bytes ?? default) && !Holds(head, image)
                         && !(Plants.Built && (Faults & WalFaults.NoFence) != 0))
                     {
@@ -594,10 +616,10 @@ public sealed class RecordDisk : IDisk, IDisposable
         }
     }
 
-    // Each new owner raises the epoch.
+    // Each new owner raises the epoch. Only two founders share one.
     private DiskException WhyLost() =>
         Ask(() => _store.Read(HeadName)) is { } found && HeadRecord.Decode(found.Bytes, this) is var head
-        && head.Epoch > _epoch
+        && (head.Epoch > _epoch || (head.Epoch == _epoch && head.Owner != _owner))
             ? new(DiskError.TakenOver, "write", HeadName, $"{head.Owner} has taken this replica over")
             : new(DiskError.RolledBack, "write", HeadName, "the record is older than this silo left it");
 

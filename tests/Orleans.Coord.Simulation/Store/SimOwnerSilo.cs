@@ -44,7 +44,9 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
 
     private HeadMark Written => _disk?.Written is { } last ? new(last.Epoch, last.Sequence) : default;
 
-    public void Start() => Take(new OwnershipStep(OwnershipAction.Read));
+    private LogMemory Memory => ServedEpoch > 0 ? new(Written, ServedEpoch) : _ownership.Memory;
+
+    public void Start() => Take(Ownership.First);
 
     public void Dispose()
     {
@@ -58,6 +60,7 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         {
             OwnershipAction.Read => Read,
             OwnershipAction.Probe => Probe,
+            OwnershipAction.Ask => Ask,
             _ => Claim,
         };
         action();
@@ -89,7 +92,7 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         {
             _record = isAnswered ? record : _record;
             Take(isAnswered
-                ? _ownership.Read(world.NowMs, head, world.SeniorityOf(this, head?.Note))
+                ? _ownership.Read(world.NowMs, head, world.IsYoungest(this, head?.Note))
                 : _ownership.ReadFailed());
             SimViolationException.Unless(
                 State != OwnershipState.RolledBack, "storage", $"{Name} sees the head go back to {head?.Mark}");
@@ -100,16 +103,26 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
     {
         SeenHead head = _ownership.Head!;
         SimOwnerSilo owner = world.Silos.Single(silo => silo.Name == head.Note.Silo);
-        if (!owner.IsAlive || owner.IsFrozen || world.NowMs < Math.Max(UnreachableUntilMs, owner.UnreachableUntilMs))
+        if (!Hears(owner))
         {
-            After(world.Random.Pick(1, Ownership.ProbeMs), () => Take(_ownership.Probed(null, default)));
+            After(world.Random.Pick(1, Ownership.ProbeMs), () => Take(_ownership.Probed(null, null)));
             return;
         }
 
         long? quietMs = owner.ServedEpoch == head.Mark.Epoch ? world.NowMs - owner._wroteMs : null;
-        HeadMark known = owner.ServedEpoch > 0 ? owner.Written : owner._ownership.Newest;
+        LogMemory known = owner.Memory;
         After(1, () => Take(_ownership.Probed(quietMs, known)));
     }
+
+    private void Ask()
+    {
+        LogMemory?[] answers = [.. world.Silos.Where(other => other != this && other.Cluster == cluster)
+            .Select(other => !other.IsAlive ? LogMemory.None : Hears(other) ? other.Memory : null)];
+        After(answers.Contains(null) ? Ownership.ProbeMs : 1, () => Take(_ownership.Asked(answers)));
+    }
+
+    private bool Hears(SimOwnerSilo other) =>
+        other.IsAlive && !other.IsFrozen && world.NowMs >= Math.Max(UnreachableUntilMs, other.UnreachableUntilMs);
 
     private void Claim()
     {
@@ -201,10 +214,10 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
 
     private void End(bool hasFailed)
     {
-        HeadMark written = Written;
+        (HeadMark written, bool hasServed) = (Written, _entries is not null);
         _disk!.Dispose();
         (_disk, _entries) = (null, null);
         world.Trace(TraceKind.Halted, number, written.Epoch);
-        Take(_ownership.Ended(world.NowMs, written, hasFailed));
+        Take(_ownership.Ended(world.NowMs, written, hasServed, hasFailed));
     }
 }

@@ -87,10 +87,8 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
     public byte LevelOfAll(byte present) =>
         Math.Max(present, Silos.Where(silo => silo.IsAlive).Min(silo => silo.Level));
 
-    public Seniority SeniorityOf(SimOwnerSilo silo, OwnerNote? owner) => new(
-        Silos.TakeWhile(other => other != silo).Count(other => other.IsAlive && other.Cluster == silo.Cluster),
-        Silos.SkipWhile(other => other != silo).Skip(1)
-            .Count(other => other.IsAlive && other.Cluster == silo.Cluster && other.Name != owner?.Silo));
+    public bool IsYoungest(SimOwnerSilo silo, OwnerNote? owner) => !Silos.SkipWhile(other => other != silo).Skip(1)
+        .Any(other => other.IsAlive && other.Cluster == silo.Cluster && other.Name != owner?.Silo);
 
     public long NextValue() => ++_values;
 

@@ -13,6 +13,11 @@ internal static class StoreRefusals
 {
     private const string Right = "Give the silo's account the right to read, write and delete there.";
     private const string Size = "The store must take records of 128 KiB. Raise its limit, or choose another store.";
+    private const string Doubled = "The table has two rows for it. Stop the silos, and delete all but the row with "
+        + "the highest version.";
+
+    /// <summary>Whether a read has failed because two inserts of one record have both succeeded.</summary>
+    public static bool IsDoubled(DiskException error) => error.Message.Contains(Doubled, StringComparison.Ordinal);
 
     /// <summary>An error that ends the waiting for the store.</summary>
     public static DiskException Of(string reason) => new(DiskError.AccessDenied, "use", RecordDisk.StoreName, reason);
@@ -52,9 +57,7 @@ internal static class StoreRefusals
         DbException { SqlState: "22001" or "54000" } => Size,
         DbException { SqlState: "22003" } =>
             "The row's version has reached the limit of its column. Stop the silos, and set that version to 1.",
-        InvalidOperationException when Says(error, "more than one element") =>
-            "Two silos have created the row at once. Stop the silos, delete all but one of the rows with the highest "
-            + "version, and add the unique index of docs/GRAIN-STORAGE.md.",
+        InvalidOperationException when Says(error, "more than one element") => Doubled,
         _ when StatusOf(error) == HttpStatusCode.Forbidden || Says(error, "NOPERM") => Right,
         _ when StatusOf(error) == HttpStatusCode.RequestEntityTooLarge || Says(error, "too large") => Size,
         _ when error.GetType().Name is "JsonException" or "JsonSerializationException" or "CodecNotFoundException" =>

@@ -2,6 +2,7 @@
 """The client's packages: their contents, and a program that only uses them."""
 
 import os
+import re
 import shutil
 import subprocess
 import sys
@@ -14,17 +15,15 @@ import servers
 import suite
 
 PACKAGES = servers.REPOSITORY / "artifacts" / "packages"
-NAMES = ("Orleans.Coord.Primitives", "Orleans.Coord.Jute", "Orleans.Coord.Client", "Orleans.Coord.Recipes",
-         "Orleans.Coord.Client.Hosting", "Orleans.Coord.OpenTelemetry", "Orleans.Coord.Grains.Abstractions",
-         "Orleans.Coord.Client.Grains", "Orleans.Coord.Clustering", "Orleans.Coord.DistributedLock",
-         "Orleans.Coord.RateLimiting", "Orleans.Coord.ServiceDiscovery", "Orleans.Coord.Aspire",
-         "Orleans.Coord.Aspire.Hosting", "Orleans.Coord.Testing", "Orleans.Coord.Net",
-         "Orleans.Coord.Server", "Orleans.Coord.Consensus", "Orleans.Coord.Tree", "Orleans.Coord.Replication",
-         "Orleans.Coord.Wal", "Orleans.Coord.Tcp", "Orleans.Coord.Gateway", "Orleans.Coord.Grains",
-         "Orleans.Coord.Diagnostics", "Orleans.Coord.Membership")
+# The engine's assemblies, by the package that has them inside.
+ENGINE = {"Client": ("Jute", "Net"), "Clustering": ("Membership",),
+          "Server": ("Consensus", "Gateway", "Grains", "Replication", "Tcp", "Tree", "Wal")}
 # .NET 9 takes their libraries for .NET 8.
-WITHOUT_NET9 = ("Orleans.Coord.Grains.Abstractions", "Orleans.Coord.Client.Grains", "Orleans.Coord.Clustering",
-                "Orleans.Coord.Testing", "Orleans.Coord.Aspire.Hosting", *NAMES[NAMES.index("Orleans.Coord.Server"):])
+WITHOUT_NET9 = [f"Orleans.Coord.{name}" for name in (
+    "Grains.Abstractions", "Client.Grains", "Clustering", "Testing", "Aspire.Hosting", "Server", "Diagnostics")]
+NAMES = WITHOUT_NET9 + [f"Orleans.Coord.{name}" for name in (
+    "Primitives", "Client", "Recipes", "Client.Hosting", "OpenTelemetry", "DistributedLock", "RateLimiting",
+    "ServiceDiscovery", "Aspire")]
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
     <OutputType>Exe</OutputType>
@@ -117,9 +116,15 @@ def pack(*options):
 def test_contents(_):
     """./coord pack makes packages with library, documentation, readme and icon, and symbol packages"""
     pack("-p:CoordFrameworks=newest")
+    made = {file.name.removesuffix(f".{version()}.nupkg") for file in PACKAGES.glob("*.nupkg")}
+    assert made == {*NAMES, "Orleans.Coord.Cli", "Orleans.Coord.Templates"}, made
     for name in NAMES:
         with zipfile.ZipFile(PACKAGES / f"{name}.{version()}.nupkg") as package:
             files = package.namelist()
+            needed = set(re.findall(r'dependency id="(Orleans\.Coord[^"]*)', package.read(f"{name}.nuspec").decode()))
+        assert needed <= made, (name, needed - made)
+        for part in ENGINE.get(name.removeprefix("Orleans.Coord."), ()):
+            assert f"lib/net10.0/Orleans.Coord.{part}.dll" in files, (name, part, files)
         for wanted in (f"lib/net10.0/{name}.dll", f"lib/net10.0/{name}.xml", "README.md", "icon.png"):
             assert wanted in files, (name, wanted, files)
         with zipfile.ZipFile(PACKAGES / f"{name}.{version()}.snupkg") as symbols:

@@ -467,6 +467,18 @@ public sealed partial class CoordStateMachine
         return later;
     }
 
+    /// <summary>Drops the list of members, for a tree that moves to a log with one owner. Sessions stay.</summary>
+    public void ForgetMembers()
+    {
+        if (!Ensemble.IsEmpty && Tree.Find(Reconfiguration.ConfigPath) is { } config)
+        {
+            Tree.SetConfig(config, [], new Change(LastApplied, LastTime));
+            Tree.EndEntry();
+        }
+
+        Ensemble = EnsembleConfig.None;
+    }
+
     /// <summary>What reads see at a path: a znode, or a virtual one.</summary>
     internal Znode? FindReadable(ReadOnlySpan<byte> path) => _virtualNodes.FindReadable(path);
 

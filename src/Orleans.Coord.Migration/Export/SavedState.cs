@@ -67,11 +67,15 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
         var options = new WalOptions { OwnThreads = false, AcceptTailLoss = acceptTailLoss };
         string folder = Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
         using DataDirectory directory = DataDirectory.Open(folder, options, new DraftDisk(isIdle));
-        CoordStateMachine machine = directory.Snapshots.Latest is { } latest
-            ? CoordStateMachine.Restore(directory.Snapshots.ReadChunks(latest))
-            : new CoordStateMachine();
-        return Replay(directory, machine);
+        return Of(directory, new NativeDisk());
     });
+
+    /// <summary>Reads an open directory with all entries of its log.</summary>
+    public static SavedState Of(DataDirectory directory, IDisk disk) => Replay(
+        directory, disk,
+        directory.Snapshots.Latest is { } latest
+            ? CoordStateMachine.Restore(directory.Snapshots.ReadChunks(latest))
+            : new CoordStateMachine());
 
     private static T Reading<T>(Func<T> read)
     {
@@ -85,14 +89,14 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
         }
     }
 
-    private static SavedState Replay(DataDirectory directory, CoordStateMachine machine)
+    private static SavedState Replay(DataDirectory directory, IDisk disk, CoordStateMachine machine)
     {
         var result = new ApplyResult();
         var entries = new List<Entry>();
         QuorumConfig group = directory.Snapshots.Latest is { } latest
             && QuorumConfig.TryDecode(latest.Configuration.Span, out QuorumConfig? saved)
                 ? saved
-                : Beginning(directory);
+                : Beginning(directory, disk);
         LogIndex last = directory.Log.LastIndex;
         for (var next = new LogIndex(machine.LastApplied + 1); next <= last; next = entries[^1].Index.Next)
         {
@@ -118,12 +122,8 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
     }
 
     // Without a snapshot, and until the voters change, only the file names them.
-    private static QuorumConfig Beginning(DataDirectory directory)
-    {
-        var disk = new NativeDisk();
-        return FirstVoters.IsSettled(directory.Path, disk)
-            && FirstVoters.Settle(directory.Path, disk, []) is { Count: > 0 } voters
+    private static QuorumConfig Beginning(DataDirectory directory, IDisk disk) =>
+        FirstVoters.Read(directory.Path, disk) is { Count: > 0 } voters
             ? QuorumConfig.Create([.. voters])
             : QuorumConfig.Empty;
-    }
 }

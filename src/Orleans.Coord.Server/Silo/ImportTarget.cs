@@ -29,14 +29,16 @@ internal sealed class ImportTarget : ILogStoreObserver
     /// <param name="voters">The members of the group that starts from it.</param>
     /// <param name="machine">The tree.</param>
     /// <param name="term">The group's first term; null for one above those of the group that the tree is from.</param>
+    /// <param name="disk">Null for this machine's.</param>
     /// <exception cref="StorageException">It cannot be written, or does not read back.</exception>
-    public static void Write(string path, IEnumerable<ReplicaId> voters, CoordStateMachine machine, Term? term = null)
+    public static void Write(
+        string path, IEnumerable<ReplicaId> voters, CoordStateMachine machine, Term? term = null, IDisk? disk = null)
     {
         var target = new ImportTarget();
         var metadata = new SnapshotMetadata(
             new LogIndex(machine.LastApplied), term ?? TermOf(machine.LastApplied),
             QuorumConfig.Create([.. voters]).WithTenures(machine.Ensemble.TenureOf).Encode());
-        var disk = new NativeDisk();
+        disk ??= new NativeDisk();
         using DataDirectory directory = DataDirectory.Open(path, new WalOptions { OwnThreads = false }, disk);
         directory.Start(target);
         if (directory.Log.LastIndex.Value > 0)

@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Orleans.Coord.Grains;
 
 /// <summary>
@@ -6,6 +8,7 @@ namespace Orleans.Coord.Grains;
 /// active.
 /// </summary>
 [Alias("coord.IReplicaGrain")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface IReplicaGrain : IGrainWithIntegerKey
 {
     /// <summary>

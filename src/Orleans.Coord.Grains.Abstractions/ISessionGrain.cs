@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace Orleans.Coord.Grains;
 
 /// <summary>
@@ -15,6 +17,7 @@ namespace Orleans.Coord.Grains;
 /// </para>
 /// </summary>
 [Alias("coord.ISessionGrain")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISessionGrain : IGrainWithGuidKey
 {
     /// <summary>
@@ -53,6 +56,7 @@ public interface ISessionGrain : IGrainWithGuidKey
 [GenerateSerializer]
 [Immutable]
 [Alias("coord.SessionOutput")]
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct SessionOutput([property: Id(0)] long Number, [property: Id(1)] byte[] Frames)
 {
     /// <summary>

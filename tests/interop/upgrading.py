@@ -2,10 +2,8 @@
 """A rolling upgrade from the release before: two versions in one ensemble, under load, and the way back."""
 
 import base64
-import json
 import os
 import shutil
-import socket
 import subprocess
 import sys
 import tempfile
@@ -14,70 +12,21 @@ from pathlib import Path
 import duties
 import membership
 import namespaces
+import real_stores
 import samples
 import servers
+import store_cluster
 import suite
 import zkwire
 
 # What users of the main branch had before this version. Another one: COORD_PREVIOUS=COMMIT.
-PREVIOUS = os.environ.get("COORD_PREVIOUS", "33a93c1b")
-# The last one of an older feature level, whose Orleans silos were linked in another way.
-OLD = "11e2f10"
-# The last one whose members protect their links with a cipher of their own, if they share a key.
-BEFORE_TLS = "339de3a0"
-TLS_LEVEL = 13
-
-
-class SiloOfCluster(membership.Silo):
-    """A silo of an Orleans cluster, which finds the others in a folder."""
-
-    def identity(self):
-        return (f"Coord:ReplicaId={self.number}", "Coord:Host=orleans", "Coord:Voters=1,2,3",
-                f"Coord:ClusterDirectory={self.group.folder / 'cluster'}")
+PREVIOUS = os.environ.get("COORD_PREVIOUS", "d314b170")
 
 
 class Cluster(membership.Group):
     """Three silos of an Orleans cluster."""
 
-    silo = SiloOfCluster
-
-
-class KeyedMember(membership.Silo):
-    """A member of the standalone host."""
-
-    def keyed_ports(self):
-        return [self.peer_port]
-
-
-class KeyedSilo(SiloOfCluster):
-    """A silo of an Orleans cluster, whose ports are known."""
-
-    def __init__(self, group, number):
-        super().__init__(group, number)
-        self.silo_port = servers.free_port()
-
-    def identity(self):
-        return *super().identity(), f"Coord:LinkPort={self.peer_port}", f"Coord:SiloPort={self.silo_port}"
-
-    def keyed_ports(self):
-        return [self.peer_port, self.silo_port]
-
-
-class KeyedMembers(membership.Group):
-    silo = KeyedMember
-
-    def is_whole(self):
-        return True
-
-
-class KeyedCluster(membership.Group):
-    silo = KeyedSilo
-
-    def is_whole(self):
-        """Whether all three have joined Orleans' cluster. A silo joins only if it reaches each of the others."""
-        active = 3
-        table = json.loads((self.folder / "cluster/silos.json").read_text())
-        return sum(silo["Status"] == active for silo in table["Silos"]) == 3
+    silo = membership.ListedSilo
 
 
 def program_of(commit, project="silo-host", name="Orleans.Coord.SiloHost"):
@@ -103,17 +52,6 @@ def program_of(commit, project="silo-host", name="Orleans.Coord.SiloHost"):
             shutil.rmtree(folder, ignore_errors=True)
             folder.with_suffix(".new").rename(folder)
     return ["dotnet", str(program)]
-
-
-def level(silo):
-    """The feature level that a member reports; None while it does not serve."""
-    try:
-        for line in servers.four_letter_word(silo.port, "mntr").splitlines():
-            if line.startswith("zk_coord_feature_level"):
-                return int(line.split()[1])
-    except OSError:
-        pass
-    return None
 
 
 def begin(group, program):
@@ -144,6 +82,7 @@ def exchange_all(kind):
     old, new = program_of(PREVIOUS), membership.Silo.program
     with kind() as group:
         begin(group, old)
+        holders = [Holder(silo) for silo in group.silos.values()]
         with membership.Load(group):
             first, *others = followers_first(group)
             # The second step is the way back.
@@ -151,6 +90,8 @@ def exchange_all(kind):
                 # On a busy machine, a silo that is still joining Orleans' cluster may need too long for its stop.
                 group.wait(lambda: is_ready(silo), f"silo {silo.number} to be ready")
                 exchange(group, silo, program)
+                for holder in holders:
+                    holder.resume(group, silo)
         return f"from {PREVIOUS}"
 
 
@@ -160,7 +101,7 @@ def is_ready(silo):
 
 
 def test_members():
-    """members of the release before are exchanged for this one under load, one by one, one of them back and forth"""
+    """members are exchanged under load, one by one, one of them back and forth: no write and no session is lost"""
     return exchange_all(membership.Group)
 
 
@@ -219,8 +160,25 @@ def test_application():
         return f"from {PREVIOUS}: {duties.check(cluster)}"
 
 
+def test_owner():
+    """silos with the log in their grain storage are exchanged: no write and no lock is lost, and nothing goes back"""
+    new = store_cluster.PROGRAM
+    servers.build(new)
+    with real_stores.Redis() as store, real_stores.Redis() as clustering, \
+            store_cluster.Cluster(store, clustering) as cluster:
+        try:
+            store_cluster.PROGRAM = program_of(PREVIOUS, "tests/Orleans.Coord.Chaos.Store", "ChaosStore")[1]
+            cluster.scale(2)
+        finally:
+            store_cluster.PROGRAM = new
+        for _ in range(2):
+            cluster.scale(3)
+            cluster.scale(2)
+        return f"from {PREVIOUS}: {cluster.check()}"
+
+
 def test_members_to_cluster():
-    """an ensemble goes from Members to Cluster one silo after the other, as docs/MODES.md says, and gets namespaces"""
+    """an ensemble goes from Members to Cluster one silo after the other, and gets namespaces"""
     silos = servers.with_members(3, [servers.LONG_SESSIONS, "Coord:EnsembleName=shop"])
     key = base64.b64encode(os.urandom(32))
     cluster = namespaces.Cluster(0)
@@ -261,124 +219,6 @@ class Holder:
             except (OSError, zkwire.Disconnected):
                 return False
         group.wait(writes, f"the session of {self.path} to write through silo {silo.number}")
-
-
-def answers_legacy_cipher(port):
-    """Whether a port answers the opening with which a member of BEFORE_TLS begins."""
-    with socket.create_connection((servers.HOST, port), timeout=zkwire.DEADLINE) as link:
-        link.sendall(b"OCPK\0\1\0\x28" + os.urandom(32))
-        try:
-            return link.recv(4, socket.MSG_WAITALL) == b"OCPK"
-        except ConnectionResetError:
-            return False
-
-
-def exchange_with_key(kind):
-    old, new = program_of(BEFORE_TLS), membership.Silo.program
-    with kind() as group:
-        key = group.folder / "ensemble.key"
-        key.touch(0o600)
-        key.write_bytes(base64.b64encode(os.urandom(32)) + b"\n")
-        group.settings += (f"Coord:EnsembleKeyFile={key}",)
-        begin(group, old)
-        group.wait(group.is_whole, "the cluster to form")
-        holders = [Holder(silo) for silo in group.silos.values()]
-        with membership.Load(group):
-            first, second, last = followers_first(group)
-            for silo, program in ((first, new), (first, old), (first, new), (second, new), (last, new)):
-                if silo is last:
-                    assert all(map(answers_legacy_cipher, first.keyed_ports())), "an old member would be refused"
-                exchange(group, silo, program)
-                group.wait(group.is_whole, f"silo {silo.number} to join the cluster again")
-                for holder in holders:
-                    holder.resume(group, silo)
-            group.wait(lambda: all((level(silo) or 0) >= TLS_LEVEL for silo in group.silos.values()),
-                       "the feature level to rise")
-            ports = [port for silo in group.silos.values() for port in silo.keyed_ports()]
-            assert not any(map(answers_legacy_cipher, ports)), "the old cipher is still accepted"
-            # Links that can only be TLS carry a restart too.
-            exchange(group, first, new)
-            group.wait(group.is_whole, "the silo to join the cluster with TLS")
-            for holder in holders:
-                holder.resume(group, first)
-        return f"from {BEFORE_TLS}"
-
-
-def test_members_with_key():
-    """members with an ensemble key change to TLS one by one: no write and no session is lost, the old cipher ends"""
-    return exchange_with_key(KeyedMembers)
-
-
-def test_cluster_with_key():
-    """the same with an ensemble key on the silos of an Orleans cluster, at the ports for members and for silos"""
-    return exchange_with_key(KeyedCluster)
-
-
-def test_feature_level():
-    """the feature level rises with the last member; until then the way back is open, afterwards it is refused"""
-    old, new = program_of(OLD), membership.Silo.program
-    with membership.Group() as group:
-        begin(group, old)
-        before = level(group.silos[1])
-        with membership.Load(group):
-            first, second, last = followers_first(group)
-            exchange(group, first, new)
-            exchange(group, second, new)
-            assert {level(silo) for silo in group.silos.values()} == {before}, "the level rose while one was old"
-            # The way back is open as long as one member is old.
-            exchange(group, second, old)
-            exchange(group, second, new)
-            exchange(group, last, new)
-            group.wait(lambda: all((level(silo) or 0) > before for silo in group.silos.values()),
-                       "the feature level to rise")
-        after = level(group.silos[1])
-        silo = group.silos[1]
-        silo.stop()
-        silo.program = old
-        silo.start()
-        # In the words of that version. The format rises with the first packed batch, soon after the level.
-        refusals = (f"is of feature level {after}; this member takes part up to level {before}",
-                    "MANIFEST says format 3, written by a newer release")
-        group.wait(lambda: any(map(silo.says, refusals)), "the old version to be refused by name")
-        group.wait(lambda: silo.process.poll() not in (None, 0), "the old version to end")
-        assert sum(silo.mode() is not None for silo in group.silos.values()) == 2, "the others do not serve on"
-        silo.program = new
-        silo.start()
-        group.wait(silo.mode, "the member to serve again with the new version")
-        return f"from {OLD}: feature level {before} to {after}"
-
-
-def test_cluster_without_link_port():
-    """the silos of an old Orleans cluster, of which one alone is told that it cannot join, are exchanged at once"""
-    old, new = program_of(OLD), membership.Silo.program
-    with Cluster() as group:
-        begin(group, old)
-        with membership.Load(group):
-            pass
-        acknowledged = names(group)
-        first, *others = followers_first(group)
-        first.stop()
-        first.program = new
-        first.start()
-        group.wait(lambda: first.says("whose silo runs an older version without a port for replicas"), "it to be told")
-        for silo in (first, *others):
-            silo.stop()
-        for silo in (first, *others):
-            silo.program = new
-            silo.start()
-        group.wait(lambda: all(silo.mode() for silo in group.silos.values()), "all silos to serve again")
-        missing = acknowledged - names(group)
-        assert acknowledged and not missing, f"{len(missing)} of {len(acknowledged)} are missing"
-        return f"{len(acknowledged)} znodes"
-
-
-def names(group):
-    """The znodes that the load has made."""
-    client = zkwire.Client(group.leader().port)
-    client.must(zkwire.sync("/"))
-    found = set(zkwire.read_children(client.must(zkwire.children("/")))[0])
-    client.close()
-    return found
 
 
 if __name__ == "__main__":

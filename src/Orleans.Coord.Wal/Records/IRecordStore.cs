@@ -24,25 +24,24 @@ public interface IRecordStore
     string Write(string name, ReadOnlyMemory<byte> bytes, string? etag);
 
     /// <summary>
-    /// Creates several records. A store behind a network should do it at once. If it throws, some of them may exist.
+    /// Writes several records, and returns their new etags. A store behind a network should do it at once. If it
+    /// throws, some of them may be written.
     /// </summary>
-    void CreateAll(IReadOnlyList<(string Name, ReadOnlyMemory<byte> Bytes)> records)
-    {
-        ArgumentNullException.ThrowIfNull(records);
-        foreach ((string name, ReadOnlyMemory<byte> bytes) in records)
-        {
-            Write(name, bytes, null);
-        }
-    }
+    IReadOnlyList<string> WriteAll(IReadOnlyList<(string Name, ReadOnlyMemory<byte> Bytes, string? Etag)> records) =>
+        [.. records.Select(record => Write(record.Name, record.Bytes, record.Etag))];
 
-    /// <summary>Removes those records that exist. A store behind a network should do it in parallel.</summary>
+    /// <summary>Removes those records that exist, in parallel if it can. Only the first format needs it.</summary>
     void DeleteAll(IReadOnlyList<string> names);
 }
 
 /// <summary>A record as it was read.</summary>
 /// <param name="Bytes">The whole record.</param>
 /// <param name="Etag">Names this state of it.</param>
-public readonly record struct StoredRecord(ReadOnlyMemory<byte> Bytes, string Etag);
+public readonly record struct StoredRecord(ReadOnlyMemory<byte> Bytes, string Etag)
+{
+    /// <summary>For a head that has left its first record: the name of its present one.</summary>
+    internal string? MovedTo { get; init; }
+}
 
 /// <summary>A record was changed by somebody else.</summary>
 public sealed class RecordConflictException : Exception

@@ -3,8 +3,8 @@ namespace Orleans.Coord.Wal;
 /// <summary>
 /// A disk in a store of records, for a replica whose machine need not keep anything. Each sync updates one head record,
 /// guarded by its etag. That is the fence: a new owner rewrites the head under a higher epoch, and then no sync of an
-/// earlier owner can succeed. Blocks are written before the head names them, never changed, and deleted after the head
-/// has stopped naming them. While the store does not answer, callers wait, as with a slow disk.
+/// earlier owner can succeed. Blocks are written before the head names them, and not changed until it has stopped
+/// naming them. While the store does not answer, callers wait, as with a slow disk.
 /// </summary>
 public sealed class RecordDisk : IDisk, IDisposable
 {
@@ -13,15 +13,13 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// <summary>What an error of the store itself has in place of a file's path.</summary>
     internal const string StoreName = "the record store";
 
-    // Blocks that an owner may write before it must write the head again.
-    private const int ReservedBlocks = 256;
     private const int CleaningMs = 1000;
 
     // Blocks that are written at once. A database has a limited number of connections for all replicas.
     private const int BlocksAtOnce = 8;
 
     // No client waits for a snapshot, but all wait for the log, which shares the database with it.
-    private const int OtherBlocksAtOnce = 2;
+    private const int OtherBlocksAtOnce = 4;
 
     private readonly IRecordStore _store;
     private readonly Action<Exception?> _availability;
@@ -30,20 +28,16 @@ public sealed class RecordDisk : IDisk, IDisposable
     // Held while a head record is on its way: only one at a time.
     private readonly Lock _publishing = new();
     private readonly ManualResetEventSlim _givenUp = new();
-    private readonly Queue<BlockRun> _deletions = new();
-    private readonly List<BlockRun> _garbage = [];
-    private readonly List<BlockRun> _replaced = [];
 
-    // Blocks that are written, or being written, and that no file has yet.
-    private readonly SortedSet<long> _inDoubt = [];
+    // Blocks that files have given up, and that the head in the store may still name.
+    private readonly List<BlockId> _replaced = [];
+    private BlockPool _pool = new(new(), packs: false);
     private Dictionary<string, RecordFile> _files = [];
     private string _owner;
     private Timer? _cleaner;
     private StoredRecord? _head;
     private long _epoch;
     private long _sequence;
-    private long _nextBlock;
-    private long _reservedEnd;
     private bool _changed;
     private int _cleaning;
     private int _failures;
@@ -52,7 +46,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// <summary>A disk in a store. Nobody owns it until <see cref="TryLock"/>.</summary>
     /// <param name="store">The replica's records.</param>
     /// <param name="owner">The name of the future owner, for the message that the previous owner gets.</param>
-    /// <param name="availability">Called with the reason when the store stops answering, and with null when it answers
+    /// <param name="availability">Called with the reason of each failed call, and with null when the store answers
     /// again. The waiting threads call it.</param>
     public RecordDisk(IRecordStore store, string owner, Action<Exception?>? availability = null)
     {
@@ -73,9 +67,19 @@ public sealed class RecordDisk : IDisk, IDisposable
     public bool IsAnswering { get; private set; } = true;
 
     /// <summary>Whether the store has this disk already. Waits while the store does not answer.</summary>
-    public bool WasEverOwned() => Ask(() => _store.Read(HeadName)) is not null;
+    public bool WasEverOwned() => Ask(ReadHead) is not null;
 
-    /// <summary>Size of a block.</summary>
+    /// <summary>
+    /// Whether the claim changes the head to the second format, which older releases cannot read. Its records are
+    /// compressed, smaller, and never deleted. Nothing is copied: files of the first format stay until the log has
+    /// outgrown them.
+    /// </summary>
+    internal bool Packs { get; init; }
+
+    /// <summary>Whether it has the second format.</summary>
+    internal bool IsPacked => _pool.PackedSince > 0;
+
+    /// <summary>Size of a block in the first format.</summary>
     internal int BlockBytes { get; init; } = 64 << 10;
 
     /// <summary>
@@ -98,7 +102,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// </summary>
     public Func<bool>? MayTakeOver { get; set; }
 
-    /// <summary>Whether blocks are deleted in the background; tests call <see cref="DeleteSome"/> instead.</summary>
+    /// <summary>Whether <see cref="DeleteSome"/> runs in the background. Tests call it themselves.</summary>
     internal bool DeletesByItself { get; init; } = true;
 
     /// <summary>Bugs to plant; for tests only.</summary>
@@ -122,7 +126,7 @@ public sealed class RecordDisk : IDisk, IDisposable
         CheckOwned();
         lock (Gate)
         {
-            var file = new RecordFile(this, path);
+            var file = new RecordFile(this, path, hasSmallBlocks: IsPacked);
             if (!_files.TryAdd(path, file))
             {
                 throw new DiskException(DiskError.Io, "create", path, "it exists already");
@@ -182,7 +186,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     }
 
     /// <inheritdoc/>
-    public void SyncDirectory(string path) => Publish(null, []);
+    public void SyncDirectory(string path) => Publish();
 
     /// <inheritdoc/>
     public long FreeBytes(string directory) => long.MaxValue / 2;
@@ -263,7 +267,7 @@ public sealed class RecordDisk : IDisk, IDisposable
                 (_owner, _changed) = (owner ?? _owner, true);
             }
 
-            Publish(null, []);
+            Publish();
         }
     }
 
@@ -276,7 +280,7 @@ public sealed class RecordDisk : IDisk, IDisposable
         lock (_publishing)
         {
             CheckOwned();
-            if (!Holds(Ask(() => _store.Read(HeadName)), _head!.Value.Bytes))
+            if (!Holds(Ask(ReadHead), _head!.Value.Bytes))
             {
                 throw _lost = WhyLost();
             }
@@ -299,89 +303,113 @@ public sealed class RecordDisk : IDisk, IDisposable
         int failures = _failures;
         ILookup<bool, (long Block, byte[] Content)> blocks =
             file.ToSeal().ToLookup(static one => one.Content.AsSpan().IndexOfAnyExcept((byte)0) < 0);
-        List<(long Block, BlockId? Id)> written = [.. blocks[true].Select(static one => (one.Block, (BlockId?)null))];
-        bool isLog = FileNames.IsSegment(Path.GetFileName(file.Path), out _);
-        foreach ((long Block, byte[] Content)[] some in blocks[false].Chunk(isLog ? BlocksAtOnce : OtherBlocksAtOnce))
+        List<SealedBlock> written = [];
+        foreach ((long, byte[])[] some in blocks[false].Chunk(file.IsLog ? BlocksAtOnce : OtherBlocksAtOnce))
         {
-            BlockId[] ids = WriteBlocks([.. some.Select(static one => one.Content)]);
-            written.AddRange(some.Zip(ids, static (one, id) => (one.Block, (BlockId?)id)));
+            written.AddRange(WriteBlocks(some));
         }
 
-        Publish(file, written, () => RequireStored(failures == _failures ? [] : written.Select(static one => one.Id)));
+        Publish(
+            () =>
+            {
+                written.ForEach(one => _pool.Named(one.Id, one.Etag));
+                return file.Commit(
+                    [
+                        .. blocks[true].Select(static one => (one.Block, (BlockId?)null)),
+                        .. written.Select(static one => (one.Block, (BlockId?)one.Id)),
+                    ],
+                    _replaced);
+            },
+            () => RequireStored(failures == _failures ? [] : written));
     }
 
-    /// <summary>Reads a block. Returns false if its record does not exist.</summary>
+    /// <summary>Reads a block; null if its record does not exist, or holds something else.</summary>
     /// <param name="id">The block.</param>
     /// <param name="following">Those that the caller will probably read next. They come along.</param>
-    /// <param name="content">The block's bytes.</param>
-    internal bool TryFetch(BlockId id, Func<IEnumerable<BlockId>> following, out byte[] content)
+    /// <param name="bytes">The size of each.</param>
+    internal byte[]? Fetch(BlockId id, Func<IEnumerable<BlockId>> following, int bytes)
     {
-        if (_cache.TryGet(id, out content))
+        if (_cache.TryGet(id, out byte[] cached))
         {
-            return true;
+            return cached;
         }
 
         BlockId[] wanted = [id, .. following().Where(next => !_cache.TryGet(next, out _))];
         IReadOnlyList<StoredRecord?> found = Ask(() => _store.ReadAll([.. wanted.Select(block => block.Name)]));
+        byte[]? content = null;
         for (int i = wanted.Length - 1; i >= 0; i--)
         {
-            content = found[i] is { } record && record.Bytes.Length == BlockBytes ? record.Bytes.ToArray() : [];
-            if (content.Length > 0)
+            content = ContentOf(wanted[i], found[i]) is { } read && read.Length == bytes ? read : null;
+            if (content is not null)
             {
                 _cache.Add(wanted[i], content);
             }
         }
 
-        return content.Length > 0;
+        return content;
     }
 
     /// <summary>
-    /// Deletes blocks that no file uses. Returns false if there are none, or if the store does not answer.
+    /// Makes some unused records ready to be written over, or deletes some of the first format. Returns false if there
+    /// are none, or if the store does not answer.
     /// </summary>
     internal bool DeleteSome()
     {
-        const int MostRuns = 100;
-        BlockRun[] runs;
-        int atOnce;
-        lock (Gate)
-        {
-            atOnce = _deletions.Sum(static run => run.Count) < ManyToDelete ? 1 : BlocksAtOnce + OtherBlocksAtOnce;
-            runs = [.. _deletions.Take(atOnce == 1 ? 1 : MostRuns)];
-        }
-
         try
         {
-            foreach (string[] names in runs.SelectMany(NamesOf).Chunk(atOnce).TakeWhile(_ => !IsLost))
-            {
-                _store.DeleteAll(names);
-            }
+            return ReadUnused() || Visit(
+                () => _pool.TakeToDelete(_pool.ToDelete < ManyToDelete ? 1 : BlocksAtOnce),
+                ids =>
+                {
+                    _store.DeleteAll([.. ids.Select(static id => id.Name)]);
+                    return new string?[ids.Length];
+                });
         }
         catch (IOException)
         {
             return false;
         }
+    }
 
+    private bool ReadUnused() => Visit(
+        () => _pool.TakeUnread(BlocksAtOnce),
+        ids => [.. ids.Zip(
+            _store.ReadAll([.. ids.Select(static id => id.Name)]),
+            (id, record) => ContentOf(id, record) is null ? null : record?.Etag)]);
+
+    // Takes unused records out of the pool, and gives them back with the etags that the store has for them afterwards.
+    private bool Visit(Func<BlockId[]> take, Func<BlockId[], string?[]> etagsOf)
+    {
+        BlockId[] ids;
         lock (Gate)
         {
-            foreach (BlockRun run in runs)
+            ids = take();
+        }
+
+        try
+        {
+            string?[] etags = ids.Length == 0 ? [] : etagsOf(ids);
+            lock (Gate)
             {
-                _deletions.Dequeue();
-                _garbage.Remove(run);
+                ids.Zip(etags).ToList().ForEach(one => _pool.Found(one.First, one.Second));
             }
         }
-
-        return runs.Length > 0;
-    }
-
-    private static IEnumerable<string> NamesOf(BlockRun run)
-    {
-        for (long k = 0; k < run.Count; k++)
+        catch (IOException)
         {
-            yield return (run.First with { Number = run.First.Number + k }).Name;
+            Release(ids);
+            throw;
         }
+
+        return ids.Length > 0;
     }
 
-    // No head may be written meanwhile: a file that is half reopened lacks its newest bytes.
+    // What a later owner has written is not there for this one. So a deposed owner never writes over it.
+    private byte[]? ContentOf(BlockId id, StoredRecord? record) =>
+        record is not { } found ? null
+        : !_pool.IsPacked(id) ? found.Bytes.ToArray()
+        : PackedRecord.Unpack(found.Bytes.Span) is var (epoch, content) && epoch <= _epoch ? content
+        : null;
+
     private void BeginOwning()
     {
         foreach (RecordFile file in _files.Values)
@@ -389,12 +417,18 @@ public sealed class RecordDisk : IDisk, IDisposable
             file.Reopen();
         }
 
+        // The former owner's last segment is never written again, so its newest bytes would stay in the head.
+        foreach (RecordFile file in _files.Values.ToArray())
+        {
+            file.ReleaseWriters();
+        }
+
         int period = DeletesByItself ? CleaningMs : Timeout.Infinite;
         _cleaner = new Timer(_ => Clean(), null, period, period);
     }
 
     // Loads what the store contains.
-    private HeadRecord Take() => Load(Ask(() => _store.Read(HeadName)));
+    private HeadRecord Take() => Load(Ask(ReadHead));
 
     private HeadRecord Load(StoredRecord? record)
     {
@@ -405,9 +439,7 @@ public sealed class RecordDisk : IDisk, IDisposable
             _sequence = head.Sequence;
             _head = record;
             _files = new Dictionary<string, RecordFile>(head.Files);
-            _garbage.Clear();
-            _garbage.AddRange(head.Garbage);
-            _garbage.AddRange(InDoubt(head));
+            _pool = new BlockPool(head, Packs);
         }
 
         return head;
@@ -417,93 +449,83 @@ public sealed class RecordDisk : IDisk, IDisposable
     {
         lock (Gate)
         {
-            _deletions.Clear();
-            _garbage.ForEach(_deletions.Enqueue);
-            _reservedEnd = ReservedBlocks;
+            _pool.Reserved(_pool.WantedEnd);
             _sequence++;
-            return Encode(_reservedEnd);
+            return Encode(_pool.WantedEnd);
         }
     }
 
-    // Blocks that the previous owner may have written without ever naming them.
-    private static IEnumerable<BlockRun> InDoubt(HeadRecord head)
+    private SealedBlock[] WriteBlocks((long Block, byte[] Content)[] blocks)
     {
-        HashSet<BlockId> named = [.. head.Files.Values.SelectMany(file => file.Blocks)];
-        long first = head.FirstInDoubt;
-        for (long number = first; number <= head.ReservedEnd; number++)
+        byte[][] records = [.. blocks.Select(one => IsPacked ? PackedRecord.Pack(_epoch, one.Content) : one.Content)];
+        int attempts = 0;
+        SealedBlock[] written = Ask(() =>
         {
-            if (number == head.ReservedEnd || named.Contains(new BlockId(head.Epoch, number)))
+            if (attempts++ > 0)
             {
-                if (number > first)
-                {
-                    yield return new BlockRun(new BlockId(head.Epoch, first), number - first);
-                }
-
-                first = number + 1;
+                // This silo may be deposed. Or the store has gone back to a head that still needs the unused records.
+                Touch();
             }
-        }
-    }
 
-    private BlockId[] WriteBlocks(byte[][] contents)
-    {
-        BlockId[] ids = [];
-        Ask(() =>
-        {
-            // Never uses a name twice: an attempt that seemed to fail may have left records.
-            Abandon(ids);
-            ids = [.. contents.Select(_ => NextBlock())];
+            List<(BlockId Id, string? Etag)> taken = [];
             try
             {
-                _store.CreateAll([.. ids.Zip(contents, static (id, bytes) => (id.Name, (ReadOnlyMemory<byte>)bytes))]);
-                return true;
+                taken.AddRange(blocks.Select(_ => NextBlock()));
+                IReadOnlyList<string> etags = _store.WriteAll(
+                    [.. taken.Select((one, i) => (one.Id.Name, (ReadOnlyMemory<byte>)records[i], one.Etag))]);
+                return blocks.Select((one, i) => new SealedBlock(one.Block, taken[i].Id, etags[i])).ToArray();
             }
-            catch (RecordConflictException e)
+            catch (Exception e) when (e is IOException or RecordConflictException)
             {
-                // Some drivers repeat an insert whose answer was lost, which then conflicts with itself.
-                throw new IOException(e.Message, e);
+                // The next attempt takes other records, because this one may still arrive. A conflict comes from a
+                // deposed owner, or from a driver that repeats a write whose answer was lost.
+                Release(taken.Select(static one => one.Id));
+                throw e as IOException ?? new IOException(e.Message, e);
             }
         });
-        foreach ((BlockId id, byte[] content) in ids.Zip(contents))
+        foreach ((SealedBlock one, (_, byte[] content)) in written.Zip(blocks))
         {
-            _cache.Add(id, content);
+            _cache.Add(one.Id, content);
         }
 
-        return ids;
+        return written;
     }
 
-    private void Abandon(BlockId[] ids)
+    private void Release(IEnumerable<BlockId> ids)
     {
         lock (Gate)
         {
-            foreach (BlockId id in ids)
-            {
-                _inDoubt.Remove(id.Number);
-                _replaced.Add(new BlockRun(id, 1));
-            }
+            _pool.Release(ids);
         }
     }
 
-    private BlockId NextBlock()
+    private (BlockId Id, string? Etag) NextBlock()
     {
         while (true)
         {
+            bool shouldRead;
             lock (Gate)
             {
-                if (_nextBlock < _reservedEnd)
+                shouldRead = _pool.ShouldRead;
+                if (!shouldRead && _pool.TryTake() is { } taken)
                 {
-                    _inDoubt.Add(_nextBlock);
-                    return new BlockId(_epoch, _nextBlock++);
+                    return taken;
                 }
-
-                _changed = true;
             }
 
-            Publish(null, []);
+            if (shouldRead)
+            {
+                ReadUnused();
+            }
+            else
+            {
+                Touch();
+            }
         }
     }
 
     // Makes names, lengths and a file's new bytes durable, in one update of the head record.
-    private void Publish(RecordFile? file, IReadOnlyList<(long Block, BlockId? Id)> written, Action? check = null)
+    private void Publish(Func<bool>? commit = null, Action? check = null)
     {
         lock (_publishing)
         {
@@ -513,12 +535,7 @@ public sealed class RecordDisk : IDisk, IDisposable
             int replaced;
             lock (Gate)
             {
-                _changed |= file?.Commit(written, _replaced) ?? false;
-                foreach ((_, BlockId? id) in written)
-                {
-                    _inDoubt.Remove(id?.Number ?? -1);
-                }
-
+                _changed |= commit?.Invoke() ?? false;
                 if (!_changed)
                 {
                     return;
@@ -527,16 +544,15 @@ public sealed class RecordDisk : IDisk, IDisposable
                 _changed = false;
                 replaced = _replaced.Count;
                 _sequence++;
-                reservedEnd = _nextBlock + ReservedBlocks;
+                reservedEnd = _pool.WantedEnd;
                 image = Encode(reservedEnd);
             }
 
             Put(image, check);
             lock (Gate)
             {
-                _reservedEnd = reservedEnd;
-                _replaced[..replaced].ForEach(_deletions.Enqueue);
-                _garbage.AddRange(_replaced[..replaced]);
+                _pool.Reserved(reservedEnd);
+                _pool.Release(_replaced[..replaced]);
                 _replaced.RemoveRange(0, replaced);
             }
         }
@@ -547,9 +563,10 @@ public sealed class RecordDisk : IDisk, IDisposable
         Epoch = _epoch,
         Sequence = _sequence,
         Owner = _owner,
-        FirstInDoubt = _inDoubt.Count > 0 ? _inDoubt.Min : _nextBlock,
+        PackedSince = _pool.PackedSince,
+        FirstInDoubt = _pool.FirstInDoubt,
         ReservedEnd = reservedEnd,
-        Garbage = [.. _garbage, .. _replaced],
+        Garbage = BlockRun.Of(_pool.Unused.Concat(_replaced)),
         Files = _files,
     }.Encode();
 
@@ -578,7 +595,7 @@ public sealed class RecordDisk : IDisk, IDisposable
                 return Ask(() =>
                 {
                     // An earlier attempt may have arrived. But only a confirmed write shows that a standby has it too.
-                    StoredRecord? head = attempts++ == 0 ? _head : _store.Read(HeadName);
+                    StoredRecord? head = attempts++ == 0 ? _head : ReadHead();
                     if (head is null && attempts > 1)
                     {
                         // The first insert may still be on its way, and a table without a unique key would take both.
@@ -592,7 +609,7 @@ public sealed class RecordDisk : IDisk, IDisposable
                     }
 
                     check?.Invoke();
-                    _head = new StoredRecord(image, _store.Write(HeadName, image, head?.Etag));
+                    _head = MovingHead.Write(_store, image, head);
                     Written = new HeadWrite(_epoch, _sequence, Environment.TickCount64);
                     return true;
                 });
@@ -604,13 +621,15 @@ public sealed class RecordDisk : IDisk, IDisposable
         }
     }
 
+    private StoredRecord? ReadHead() => MovingHead.Read(_store);
+
     private static bool Holds(StoredRecord? record, ReadOnlyMemory<byte> bytes) =>
         record.GetValueOrDefault().Bytes.Span.SequenceEqual(bytes.Span);
 
     // A failure may have been a failover that lost the newest blocks. The head's etag would not show that.
-    private void RequireStored(IEnumerable<BlockId?> blocks)
+    private void RequireStored(List<SealedBlock> blocks)
     {
-        if (blocks.Any(block => block is { } id && _store.Read(id.Name) is null))
+        if (blocks.Exists(block => _store.Read(block.Id.Name)?.Etag != block.Etag))
         {
             throw WhyLost();
         }
@@ -618,7 +637,7 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     // Each new owner raises the epoch. Only two founders share one.
     private DiskException WhyLost() =>
-        Ask(() => _store.Read(HeadName)) is { } found && HeadRecord.Decode(found.Bytes, this) is var head
+        Ask(ReadHead) is { } found && HeadRecord.Decode(found.Bytes, this) is var head
         && (head.Epoch > _epoch || (head.Epoch == _epoch && head.Owner != _owner))
             ? new(DiskError.TakenOver, "write", HeadName, $"{head.Owner} has taken this replica over")
             : new(DiskError.RolledBack, "write", HeadName, "the record is older than this silo left it");
@@ -646,13 +665,9 @@ public sealed class RecordDisk : IDisk, IDisposable
             }
             catch (IOException e) when (e is not DiskException)
             {
-                if (!told)
-                {
-                    told = true;
-                    Interlocked.Increment(ref _failures);
-                    _availability(e);
-                }
-
+                told = true;
+                Interlocked.Increment(ref _failures);
+                _availability(e);
                 if (_givenUp.Wait(pause))
                 {
                     throw new DiskException(DiskError.Io, "reach", StoreName, e.Message);
@@ -665,7 +680,8 @@ public sealed class RecordDisk : IDisk, IDisposable
     {
         if (_files.Remove(path, out RecordFile? file))
         {
-            _replaced.AddRange(file.Runs());
+            file.IsDeleted = true;
+            _replaced.AddRange(file.Blocks);
             _changed = true;
         }
     }
@@ -683,4 +699,6 @@ public sealed class RecordDisk : IDisk, IDisposable
 
         Volatile.Write(ref _cleaning, 0);
     }
+
+    private readonly record struct SealedBlock(long Block, BlockId Id, string Etag);
 }

@@ -5,9 +5,15 @@ namespace Orleans.Coord.Wal;
 /// written, and its newest bytes in the head record. One thread at a time writes and syncs it. Others may read
 /// meanwhile.
 /// </summary>
-internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
+/// <param name="disk">Its disk.</param>
+/// <param name="path">Its first name.</param>
+/// <param name="hasSmallBlocks">Whether it was made in the second format, whose blocks have half the size.</param>
+internal sealed class RecordFile(RecordDisk disk, string path, bool hasSmallBlocks) : IDiskFile
 {
     private const int ReadAhead = 15;
+
+    // Each sync writes all patches again. More of them would cost more bytes, and fewer would cost more round trips.
+    private const int MostPatches = 12;
 
     private readonly SortedDictionary<long, BlockId> _sealed = [];
 
@@ -35,6 +41,14 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
     /// <summary>The file's present name, which errors show.</summary>
     internal string Path { get; set; } = path;
 
+    /// <summary>Whether it is part of the log, for which clients wait.</summary>
+    internal bool IsLog => FileNames.IsSegment(System.IO.Path.GetFileName(Path), out _);
+
+    /// <summary>Whether it is deleted, so that its records may hold other blocks. Guarded by the disk's gate.</summary>
+    internal bool IsDeleted { get; set; }
+
+    private int BlockBytes => hasSmallBlocks ? disk.BlockBytes / 2 : disk.BlockBytes;
+
     /// <inheritdoc/>
     public int Read(long offset, Span<byte> buffer)
     {
@@ -42,7 +56,7 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
         for (int done = 0; done < length;)
         {
             (long block, int start) = Locate(offset + done);
-            Span<byte> piece = buffer[done..Math.Min(length, done + disk.BlockBytes - start)];
+            Span<byte> piece = buffer[done..Math.Min(length, done + BlockBytes - start)];
             ReadPiece(block, start, piece);
             done += piece.Length;
         }
@@ -54,15 +68,7 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
     public void Write(long offset, ReadOnlySpan<byte> bytes)
     {
         disk.CheckOwned();
-        bool changed = false;
-        for (int done = 0; done < bytes.Length;)
-        {
-            (long block, int start) = Locate(offset + done);
-            ReadOnlySpan<byte> piece = bytes[done..Math.Min(bytes.Length, done + disk.BlockBytes - start)];
-            changed |= WritePiece(block, start, piece);
-            done += piece.Length;
-        }
-
+        bool changed = WritePieces(offset, bytes);
         lock (disk.Gate)
         {
             SetLength(Math.Max(_length, offset + bytes.Length));
@@ -75,6 +81,16 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
 
     /// <inheritdoc/>
     public void Sync() => disk.Sync(this);
+
+    /// <summary>Takes the file's newest bytes out of the head, where each later sync would write them again.</summary>
+    public void ReleaseWriters()
+    {
+        if (disk.IsPacked && _synced.Count > 0)
+        {
+            _mustSeal = true;
+            Sync();
+        }
+    }
 
     /// <inheritdoc/>
     public void Truncate(long length)
@@ -124,8 +140,15 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
     /// </summary>
     /// <param name="sealedNow">The records of the blocks to seal; null for a block that holds only zeros.</param>
     /// <param name="replaced">Receives the blocks that this file no longer uses.</param>
-    internal bool Commit(IReadOnlyList<(long Block, BlockId? Id)> sealedNow, List<BlockRun> replaced)
+    internal bool Commit(IEnumerable<(long Block, BlockId? Id)> sealedNow, List<BlockId> replaced)
     {
+        if (IsDeleted)
+        {
+            // Its old records were given up with it, and may belong to another file by now.
+            replaced.AddRange(sealedNow.Select(static one => one.Id).OfType<BlockId>());
+            return true;
+        }
+
         bool changed = _unsynced.Count > 0 || _mustSeal;
         if (!_mustSeal)
         {
@@ -138,7 +161,7 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
         {
             if (_sealed.Remove(block, out BlockId old))
             {
-                replaced.Add(new BlockRun(old, 1));
+                replaced.Add(old);
             }
 
             if (id is { } named)
@@ -159,11 +182,13 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
     /// <summary>All its blocks that are records.</summary>
     internal IEnumerable<BlockId> Blocks => _sealed.Values;
 
-    /// <summary>All its blocks, which a deleted file leaves behind.</summary>
-    internal IEnumerable<BlockRun> Runs() => MapRuns().Select(run => run.Records);
-
-    internal void Encode(BinaryWriter writer)
+    internal void Encode(BinaryWriter writer, bool isPacked)
     {
+        if (isPacked)
+        {
+            writer.Write(hasSmallBlocks);
+        }
+
         writer.Write(_length);
         writer.Write(_encodedBlocks ??= EncodeBlocks());
         writer.Write(_synced.Count);
@@ -175,19 +200,16 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
         }
     }
 
-    internal static RecordFile Decode(BinaryReader reader, RecordDisk disk, string path)
+    internal static RecordFile Decode(BinaryReader reader, RecordDisk disk, string path, bool isPacked)
     {
-        var file = new RecordFile(disk, path) { _length = reader.ReadInt64() };
+        var file = new RecordFile(disk, path, isPacked && reader.ReadBoolean()) { _length = reader.ReadInt64() };
         int runs = reader.ReadInt32();
         for (int i = 0; i < runs; i++)
         {
             long block = reader.ReadInt64();
-            BlockRun run = HeadRecord.ReadRun(reader);
-            // That would be a file of 64 GiB. A wrong number would fill the memory.
-            ArgumentOutOfRangeException.ThrowIfGreaterThan(run.Count, 1 << 20);
-            for (long k = 0; k < run.Count; k++)
+            foreach (BlockId id in HeadRecord.ReadRun(reader).Blocks)
             {
-                file._sealed.Add(block + k, run.First with { Number = run.First.Number + k });
+                file._sealed.Add(block++, id);
             }
         }
 
@@ -204,21 +226,15 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
     /// <summary>Applies the newest bytes from the head record to the blocks. Called once, after the claim.</summary>
     internal void Reopen()
     {
-        List<Patch> patches = [.. _synced];
-        _synced.Clear();
-        foreach (Patch patch in patches)
+        foreach (Patch patch in _synced)
         {
-            Write(patch.Offset, patch.Bytes);
-        }
-
-        lock (disk.Gate)
-        {
-            Commit([], []);
+            WritePieces(patch.Offset, patch.Bytes);
+            _patchBytes += patch.Bytes.Length;
         }
     }
 
     private (long Block, int Start) Locate(long offset) =>
-        (offset / disk.BlockBytes, (int)(offset % disk.BlockBytes));
+        (offset / BlockBytes, (int)(offset % BlockBytes));
 
     private void ReadPiece(long block, int start, Span<byte> piece)
     {
@@ -238,17 +254,13 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
             }
         }
 
-        if (disk.TryFetch(id, () => After(block), out byte[] stored))
-        {
-            stored.AsSpan(start, piece.Length).CopyTo(piece);
-            return;
-        }
-
+        byte[]? stored = disk.Fetch(id, () => After(block), BlockBytes);
         lock (disk.Gate)
         {
             if (_sealed.TryGetValue(block, out BlockId now) && now == id)
             {
-                throw Missing(id);
+                (stored is null || IsDeleted ? throw Missing(id) : stored).AsSpan(start, piece.Length).CopyTo(piece);
+                return;
             }
         }
 
@@ -271,6 +283,20 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
         }
     }
 
+    private bool WritePieces(long offset, ReadOnlySpan<byte> bytes)
+    {
+        bool changed = false;
+        for (int done = 0; done < bytes.Length;)
+        {
+            (long block, int start) = Locate(offset + done);
+            ReadOnlySpan<byte> piece = bytes[done..Math.Min(bytes.Length, done + BlockBytes - start)];
+            changed |= WritePiece(block, start, piece);
+            done += piece.Length;
+        }
+
+        return changed;
+    }
+
     private bool WritePiece(long block, int start, ReadOnlySpan<byte> piece)
     {
         BlockId old;
@@ -291,11 +317,11 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
             return false;
         }
 
-        byte[] content = new byte[disk.BlockBytes];
-        if (isSealed && piece.Length < disk.BlockBytes)
+        byte[] content = new byte[BlockBytes];
+        if (isSealed && piece.Length < BlockBytes)
         {
             // Nobody else writes this file, so the block has not changed.
-            byte[] stored = disk.TryFetch(old, static () => [], out byte[] found) ? found : throw Missing(old);
+            byte[] stored = disk.Fetch(old, static () => [], BlockBytes) ?? throw Missing(old);
             stored.CopyTo(content, 0);
         }
 
@@ -314,7 +340,8 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
     private void Remember(long offset, ReadOnlySpan<byte> bytes)
     {
         _patchBytes += bytes.Length;
-        if (!_mustSeal && _patchBytes <= disk.MaxPatchBytes)
+        bool mayPatch = !disk.IsPacked || (IsLog && _synced.Count < MostPatches);
+        if (!_mustSeal && mayPatch && _patchBytes <= disk.MaxPatchBytes)
         {
             _unsynced.Add(new Patch(offset, bytes.ToArray()));
             return;
@@ -353,8 +380,7 @@ internal sealed class RecordFile(RecordDisk disk, string path) : IDiskFile
         (long Block, BlockRun Records)? current = null;
         foreach ((long block, BlockId id) in _sealed)
         {
-            if (current is var (first, run) && block == first + run.Count && id.Epoch == run.First.Epoch
-                && id.Number == run.First.Number + run.Count)
+            if (current is var (first, run) && block == first + run.Count && run.IsFollowedBy(id))
             {
                 current = (first, run with { Count = run.Count + 1 });
                 continue;

@@ -11,12 +11,17 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
 {
     private readonly SplitMix64 _random = new(seed);
     private readonly Dictionary<string, StoredRecord> _records = [];
-    private int _changes;
     private int _untilCrash = int.MaxValue;
     private bool _stopped;
 
     /// <summary>About one call in this many is not answered; 0 for none.</summary>
     internal int FailEvery { get; set; }
+
+    /// <summary>Whether the next owners use the second format.</summary>
+    internal bool Packs { get; set; }
+
+    /// <summary>The last etag. All records count on from it.</summary>
+    internal int Changes { get; set; }
 
     /// <summary>Fails every call.</summary>
     internal bool IsAway { get; set; }
@@ -38,6 +43,7 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
     /// <summary>Another owner's view of the records; small blocks, so that little data has many.</summary>
     internal RecordDisk Disk(string owner = "a test") => new(this, owner)
     {
+        Packs = Packs,
         BlockBytes = 4 << 10,
         MaxPatchBytes = 2 << 10,
         DeletesByItself = false,
@@ -77,19 +83,17 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
                 throw new RecordConflictException(name);
             }
 
-            string next = (++_changes).ToString(CultureInfo.InvariantCulture);
+            string next = (++Changes).ToString(CultureInfo.InvariantCulture);
             _records[name] = new StoredRecord(bytes.ToArray(), next);
         });
         return _records[name].Etag;
     }
 
-    public void CreateAll(IReadOnlyList<(string Name, ReadOnlyMemory<byte> Bytes)> records)
+    public IReadOnlyList<string> WriteAll(
+        IReadOnlyList<(string Name, ReadOnlyMemory<byte> Bytes, string? Etag)> records)
     {
         MostAtOnce = Math.Max(MostAtOnce, records.Count);
-        foreach ((string name, ReadOnlyMemory<byte> bytes) in records)
-        {
-            Write(name, bytes, null);
-        }
+        return [.. records.Select(record => Write(record.Name, record.Bytes, record.Etag))];
     }
 
     public void DeleteAll(IReadOnlyList<string> names)
@@ -101,17 +105,21 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
         }
     }
 
-    /// <summary>Once all garbage is deleted, only blocks that a file has are there.</summary>
+    /// <summary>Each block is a file's, or is listed to be used again.</summary>
     internal void AssertNothingIsLeftBehind(RecordDisk disk)
     {
         FailEvery = 0;
+        disk.Touch();
         while (disk.DeleteSome())
         {
         }
 
+        disk.Touch();
         HeadRecord head = HeadRecord.Decode(_records[RecordDisk.HeadName].Bytes, disk);
-        Assert.Equal(
-            head.Files.Values.SelectMany(file => file.Blocks).Select(id => id.Name).Order(), Blocks.Order());
+        string[] used = [.. head.Files.Values.SelectMany(file => file.Blocks).Select(id => id.Name)];
+        string[] unused = [.. head.Garbage.SelectMany(run => run.Blocks).Select(id => id.Name)];
+        Assert.Empty(used.Intersect(unused));
+        Assert.Equal(used.Order(), Blocks.Except(head.PackedSince > 0 ? unused : []).Order());
     }
 
     private void Change(Action change)

@@ -25,8 +25,10 @@ internal sealed class GrainRecordStore(IGrainStorage storage, string grainType, 
     public string Write(string name, ReadOnlyMemory<byte> bytes, string? etag) =>
         Wait(() => WriteAsync(name, bytes, etag)).ETag!;
 
-    public void CreateAll(IReadOnlyList<(string Name, ReadOnlyMemory<byte> Bytes)> records) =>
-        Wait(() => Task.WhenAll(records.Select(record => WriteAsync(record.Name, record.Bytes, null))));
+    public IReadOnlyList<string> WriteAll(
+        IReadOnlyList<(string Name, ReadOnlyMemory<byte> Bytes, string? Etag)> records) => Array.ConvertAll(
+        Wait(() => Task.WhenAll(records.Select(record => WriteAsync(record.Name, record.Bytes, record.Etag)))),
+        static state => state.ETag!);
 
     public void DeleteAll(IReadOnlyList<string> names) =>
         Task.Run(() => Task.WhenAll(names.Select(DeleteAsync))).GetAwaiter().GetResult();

@@ -9,8 +9,8 @@ public sealed class PlantedBugTests
     public static TheoryData<PlantedBug, ulong> Known => new()
     {
         { PlantedBug.VoteTwice, 21 },
-        { PlantedBug.NoFence, 2 },
-        { PlantedBug.PromiseEarly, 78 },
+        { PlantedBug.NoFence, 1 },
+        { PlantedBug.PromiseEarly, 94 },
         { PlantedBug.VoteForStaleLog, 15 },
         { PlantedBug.KeepConflict, 10 },
         { PlantedBug.CommitUnmatched, 54 },

@@ -28,7 +28,7 @@ internal static class CoordClientSettings
             [nameof(CoordClientOptions.MaxRequestBytes)] = (o, s) => o.MaxRequestBytes = Number(s),
             [nameof(CoordClientOptions.MaxReplyBytes)] = (o, s) => o.MaxReplyBytes = Number(s),
             [nameof(CoordClientOptions.WatchBufferCapacity)] = (o, s) => o.WatchBufferCapacity = Number(s),
-            [nameof(CoordClientOptions.Tls)] = (o, s) => o.Tls = CoordTlsSettings.Read(s),
+            [nameof(CoordClientOptions.Tls)] = ReadTls,
             ["KerberosService"] = (o, s) => o.Auth.Add(CoordAuth.Kerberos(
                 string.IsNullOrWhiteSpace(s.Value) ? throw Bad(s, "a service's name such as zookeeper") : s.Value)),
             ["User"] = static (_, _) => { },
@@ -36,10 +36,14 @@ internal static class CoordClientSettings
         };
 
     /// <summary>Sets what the section contains, and leaves the rest.</summary>
+    /// <param name="section">The section.</param>
+    /// <param name="options">Receive the settings.</param>
+    /// <param name="ofOthers">Names in the section that somebody else reads.</param>
     /// <exception cref="InvalidOperationException">A setting is unknown or cannot be read.</exception>
-    public static void Read(IConfiguration section, CoordClientOptions options)
+    public static void Read(IConfiguration section, CoordClientOptions options, params string[] ofOthers)
     {
-        foreach (IConfigurationSection setting in section.GetChildren())
+        foreach (IConfigurationSection setting in section.GetChildren()
+            .ExceptBy(ofOthers, static child => child.Key, StringComparer.OrdinalIgnoreCase))
         {
             if (!Readers.TryGetValue(setting.Key, out Action<CoordClientOptions, IConfigurationSection>? read))
             {
@@ -61,6 +65,13 @@ internal static class CoordClientSettings
         {
             options.Auth.Add(CoordAuth.Digest(user, password!));
         }
+    }
+
+    // Whoever writes Tls=false has chosen plain text.
+    private static void ReadTls(CoordClientOptions options, IConfigurationSection setting)
+    {
+        options.Tls = CoordTlsSettings.Read(setting);
+        options.AllowPlainPassword = options.Tls is null;
     }
 
     private static TimeSpan Time(IConfigurationSection setting) =>

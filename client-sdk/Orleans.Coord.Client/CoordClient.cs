@@ -170,6 +170,7 @@ public sealed partial class CoordClient : ICoordClient
                 "SASL must come first on a connection. Add the user to CoordClientOptions.Auth instead", nameof(auth));
         }
 
+        _session.RefusePlainPassword(auth);
         var request = new Request<AuthOperation, Nothing>(new(auth, OnLoss.Repeat))
         {
             Answered = (code, _) =>

@@ -19,6 +19,28 @@ public sealed class ConnectionTests
     }
 
     [Theory]
+    [InlineData("a.example:8080", false, false)]
+    [InlineData("a.example:8080", true, true)]
+    [InlineData("http://a.example:8080", false, true)]
+    [InlineData("https://a.example:8080", false, true)]
+    [InlineData("localhost:8080", false, true)]
+    [InlineData("[::1]:8080", false, true)]
+    public void A_password_crosses_the_network_in_plain_text_only_if_the_user_says_so(
+        string admin, bool saidSo, bool isSent)
+    {
+        var settings = new ConnectionSettings
+        {
+            Servers = ServerAddress.ParseList("a.example").Servers,
+            Auth = [ConnectionSettings.ParseAuth("super:secret")],
+            AllowsPlainText = saidSo,
+        };
+
+        // Neither call opens a connection.
+        Assert.Equal(isSent, Record.Exception(() => AdminLink.ClientFor(admin, settings, null).Dispose()) is null);
+        Assert.Equal(saidSo, Record.Exception(settings.ToClientOptions) is null);
+    }
+
+    [Theory]
     [InlineData("")]
     [InlineData("a:0")]
     [InlineData("a:70000")]

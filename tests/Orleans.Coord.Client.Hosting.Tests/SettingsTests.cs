@@ -36,7 +36,7 @@ public sealed class SettingsTests
 
     [Theory]
     [InlineData("SessionTimout", "00:00:07", "'SessionTimout' is not a setting of the client. It has ConnectionString")]
-    [InlineData("SessionTimeout", "soon", "'SessionTimeout' is 'soon'; it must be a time span")]
+    [InlineData("SessionTimeout", "soon", "'SessionTimeout' is 'soon'; it must be a duration with a unit")]
     [InlineData("MaxReplyBytes", "1k", "'MaxReplyBytes' is '1k'; it must be a whole number")]
     [InlineData("ShuffleServers", "1", "'ShuffleServers' is '1'; it must be true or false")]
     [InlineData("User", "ann", "'User' and 'Password' go together")]

@@ -106,6 +106,12 @@ public sealed class CoordClientOptions
     public SslClientAuthenticationOptions? Tls { get; set; }
 
     /// <summary>
+    /// Whether a password may go to another machine without <see cref="Tls"/>, where others can read it. In a
+    /// configuration, <c>Tls=false</c> sets this. Default false. SASL and Kerberos send no password.
+    /// </summary>
+    public bool AllowPlainPassword { get; set; }
+
+    /// <summary>
     /// Whether the client may use a server that has lost its majority. Such a server answers only reads, and the
     /// answers may be old (<see cref="ICoordClient.IsReadOnly"/>). The client moves on as soon as it finds a server
     /// that accepts writes. A session that has written is lost if it finds none within its time-out, because the
@@ -216,7 +222,25 @@ public sealed class CoordClientOptions
         }
 
         CheckGrace();
-        _ = new Chroot(ServerList.Parse(Servers, shuffle: false).Root);
+        var servers = ServerList.Parse(Servers, shuffle: false);
+        _ = new Chroot(servers.Root);
+        RefusePlainPassword(Auth, servers);
+    }
+
+    /// <summary>Whether a password would cross a network in plain text, although the user has not allowed it.</summary>
+    /// <remarks>With a callback, the caller has chosen the transport.</remarks>
+    internal bool ExposesPassword(IEnumerable<CoordAuth> credentials, ServerList servers) =>
+        Tls is null && !AllowPlainPassword && !HasCallback && !servers.IsLoopback
+        && credentials.Any(static auth => auth.Scheme is not (SaslLogin.Scheme or "ip" or "x509"));
+
+    internal void RefusePlainPassword(IEnumerable<CoordAuth> credentials, ServerList servers)
+    {
+        if (ExposesPassword(credentials, servers))
+        {
+            throw new ArgumentException(
+                "The password would go to another machine in plain text. Set Tls. If nobody else can read that "
+                + "network, set Tls=false in the configuration, or AllowPlainPassword in code.");
+        }
     }
 
     private void CheckGrace()

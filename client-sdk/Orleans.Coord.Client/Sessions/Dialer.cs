@@ -23,6 +23,9 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     /// <summary>The path after the servers; <c>/</c> if there is none.</summary>
     public string Root => _servers.Root;
 
+    /// <summary>The servers that it may dial.</summary>
+    public ServerList Servers => _servers;
+
     /// <summary>Why there is no connection.</summary>
     public string Trouble => _trouble ?? "no attempt has ended yet";
 

@@ -21,6 +21,13 @@ internal sealed class ServerList
 
     public int Count => _servers.Length;
 
+    /// <summary>Whether all servers are on this machine, as far as their names tell.</summary>
+    public bool IsLoopback => Array.TrueForAll(_servers, static server => IsLoopbackName(server.Host));
+
+    /// <summary>Whether a host is <c>localhost</c>, or an address of the loopback.</summary>
+    public static bool IsLoopbackName(string host) => host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
+        || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
+
     public bool Contains(DnsEndPoint server) => Array.IndexOf(_servers, server) >= 0;
 
     public ServerList WithRoot(string root) => new(_servers, root);

@@ -78,9 +78,13 @@ internal sealed partial class Session
         }
     }
 
+    /// <summary>Throws if a further credential would cross a network in plain text.</summary>
+    public void RefusePlainPassword(CoordAuth auth) => Options.RefusePlainPassword([auth], _dialer.Servers);
+
     /// <summary>Continues with other servers.</summary>
     public void UpdateServers(string servers)
     {
+        Options.RefusePlainPassword(Credentials.Plain, ServerList.Parse(servers, shuffle: false));
         if (!_dialer.Replace(servers, _server))
         {
             _connection?.Leave("moving to another server of the new list");

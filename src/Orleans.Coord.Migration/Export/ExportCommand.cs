@@ -65,6 +65,7 @@ internal static class ExportCommand
             "export", "Write a snapshot for ZooKeeper, or copy znodes to a running ZooKeeper")
         {
             FromData, FromSnapshot, ToData, From, To, Subtree, Overwrite, Auth, NamespaceOption.Option,
+            GlobalOptions.Tls,
         };
         command.SetAction(parsed => Run(parsed));
         return command;
@@ -133,7 +134,8 @@ internal static class ExportCommand
             var settings = new ConnectionSettings
             {
                 Servers = ServerAddress.ParseList(silo).Servers,
-                Auth = [.. LiveZooKeeper.Credentials(parsed.GetValue(Auth)).Select(ConnectionSettings.ParseAuth)],
+                Auth = [.. LiveZooKeeper.Credentials(parsed, Auth, silo).Select(ConnectionSettings.ParseAuth)],
+                AllowsPlainText = true,
             };
             NamespaceOption.LocateAsync(settings, name, default).GetAwaiter().GetResult();
             return silo + LiveZooKeeper.NamespaceMark + name;
@@ -152,7 +154,7 @@ internal static class ExportCommand
             throw new StartupException($"--subtree {top} must be a path, such as /app.");
         }
 
-        string[] auth = LiveZooKeeper.Credentials(parsed.GetValue(Auth));
+        string[] auth = LiveZooKeeper.Credentials(parsed, Auth, source, to);
         using var progress = new ProgressBar(Console.Error);
         var live = new LiveImport(source, auth, null, 0, progress) { Top = top };
         TreeImport tree = live.ReadTree();

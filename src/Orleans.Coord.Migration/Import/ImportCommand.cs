@@ -165,7 +165,7 @@ internal static class ImportCommand
         {
             case ({ } source, _, null) when follows || (folder is null && logs is null):
                 var live = new LiveImport(
-                    source, LiveZooKeeper.Credentials(parsed.GetValue(Auth)), spool, leastZxid, progress)
+                    source, LiveZooKeeper.Credentials(parsed, Auth, source), spool, leastZxid, progress)
                 {
                     Data = folder,
                     Logs = logs,

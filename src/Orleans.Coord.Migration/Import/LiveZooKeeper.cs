@@ -1,3 +1,4 @@
+using System.CommandLine;
 using System.Net.Sockets;
 using System.Text;
 using Orleans.Coord.Jute;
@@ -54,10 +55,28 @@ internal sealed class LiveZooKeeper : IDisposable
     }
 
     /// <summary>The credentials of <c>--auth</c>, or else of <c>COORD_AUTH</c>, which others cannot see.</summary>
-    public static string[] Credentials(string[]? given) =>
-        given is not { Length: > 0 } && Environment.GetEnvironmentVariable("COORD_AUTH") is { Length: > 0 } text
-            ? [text.Count(':') == 1 ? "digest:" + text : text]
-            : given ?? [];
+    /// <param name="parsed">The command line.</param>
+    /// <param name="option">Its <c>--auth</c>.</param>
+    /// <param name="servers">Those that get the credentials, without TLS.</param>
+    /// <exception cref="StartupException">One is another machine, and the user has not allowed that.</exception>
+    public static string[] Credentials(ParseResult parsed, Option<string[]> option, params string[] servers)
+    {
+        string[] given = parsed.GetValue(option) ?? [];
+        if (given is [] && Environment.GetEnvironmentVariable("COORD_AUTH") is { Length: > 0 } text)
+        {
+            given = [text.Count(':') == 1 ? "digest:" + text : text];
+        }
+
+        string? remote = Array.Find(servers, static server =>
+            ZooKeeperConnection.TryParse(server.Split(NamespaceMark)[0], out string host, out _)
+            && !Client.ServerList.IsLoopbackName(host));
+        return given is [] || remote is null
+            || Cli.ConnectionSettings.TlsChoice(parsed, Environment.GetEnvironmentVariable) == false
+                ? given
+                : throw new StartupException(
+                    $"The password would go to {remote} in plain text, because this command copies without TLS. Run it "
+                    + "on that machine, or through a tunnel. If nobody else can read that network, pass --tls=false.");
+    }
 
     /// <summary>Opens a session with a server and logs in.</summary>
     /// <exception cref="StartupException">It does not answer, or does not accept the credentials.</exception>

@@ -68,6 +68,17 @@ internal sealed class AdminLink : IDisposable
             throw CliException.Usage($"--admin {where} cannot be read. Write HOST:PORT, or https://HOST:PORT.");
         }
 
+        // The admin port knows no other scheme. And SASL's password must never cross the network.
+        CoordAuth? auth = settings.Auth.FirstOrDefault(static each => each.Scheme == "digest");
+        if ((tokenFile is not null || auth is not null) && !isWhole && settings is { Tls: null, AllowsPlainText: false }
+            && !ServerList.IsLoopbackName(address.IdnHost))
+        {
+            throw CliException.Usage(
+                $"The {(tokenFile is null ? "password" : "token")} would go to {where} in plain text. Write "
+                + $"https://{where} if the silo has Coord:AdminTls. If nobody else can read that network, write "
+                + $"http://{where}.");
+        }
+
         var handler = new SocketsHttpHandler { ConnectCallback = Dialling.ConnectAsync };
         if (settings.Tls is { } tls)
         {
@@ -75,8 +86,6 @@ internal sealed class AdminLink : IDisposable
         }
 
         var http = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan, BaseAddress = address };
-        // The admin port knows no other scheme. And SASL's password must never cross the network.
-        CoordAuth? auth = settings.Auth.FirstOrDefault(static each => each.Scheme == "digest");
         http.DefaultRequestHeaders.Authorization = tokenFile is not null
             ? new AuthenticationHeaderValue("Bearer", ReadToken(tokenFile))
             : auth is not null

@@ -31,6 +31,9 @@ internal sealed record ConnectionSettings
     /// <summary>How to encrypt; null for no encryption.</summary>
     public SslClientAuthenticationOptions? Tls { get; init; }
 
+    /// <summary>Whether the user lets passwords and tokens cross a network without TLS.</summary>
+    public bool AllowsPlainText { get; init; }
+
     /// <summary>The ensemble's key; null for none. Sessions use its TLS instead of <see cref="Tls"/>.</summary>
     public EnsembleCertificate? Key { get; init; }
 
@@ -70,8 +73,9 @@ internal sealed record ConnectionSettings
             Root = root,
             Auth = [.. credentials.Select(ParseAuth)],
             Key = ensembleKey,
+            AllowsPlainText = TlsChoice(parsed, environment) == false,
             Tls = ReadTls(
-                parsed.GetValue(GlobalOptions.Tls),
+                TlsChoice(parsed, environment) == true,
                 parsed.GetValue(GlobalOptions.Ca) ?? environment("COORD_CA"),
                 certificate,
                 ensembleKey is null ? key : null),
@@ -79,6 +83,14 @@ internal sealed record ConnectionSettings
             WordTimeout = timeout ?? _wordTimeout,
         };
     }
+
+    /// <summary>What the user has said about TLS; null for nothing.</summary>
+    /// <exception cref="CliException">The variable is neither true nor false.</exception>
+    public static bool? TlsChoice(ParseResult parsed, Func<string, string?> environment) =>
+        parsed.GetResult(GlobalOptions.Tls) is { Implicit: false } ? parsed.GetValue(GlobalOptions.Tls)
+        : environment("COORD_TLS") is not { Length: > 0 } text ? null
+        : bool.TryParse(text, out bool isOn) ? isOn
+        : throw CliException.Usage($"COORD_TLS is '{text}'; it must be true or false.");
 
     /// <summary>The same settings for other servers.</summary>
     public ConnectionSettings With(string servers)
@@ -99,6 +111,7 @@ internal sealed record ConnectionSettings
             Namespace = IsInNamespace ? Namespace : null,
             ConnectTimeout = Timeout < TimeSpan.FromSeconds(4) ? Timeout / 2 : TimeSpan.FromSeconds(2),
             Tls = Key is null ? Tls : EnsembleLogin.AsClient(Key),
+            AllowPlainPassword = AllowsPlainText,
             // An operator wants to read the tree even without a quorum.
             AllowReadOnly = true,
         };
@@ -107,7 +120,11 @@ internal sealed record ConnectionSettings
             options.Auth.Add(auth);
         }
 
-        return options;
+        return !options.ExposesPassword(Auth, ServerList.Parse(ServerNames, shuffle: false))
+            ? options
+            : throw CliException.Usage(
+                $"The password would go to {ServerNames} in plain text. Use TLS, with --tls, --ca or --key. If nobody "
+                + "else can read that network, pass --tls=false, or set COORD_TLS=false.");
     }
 
     /// <summary>

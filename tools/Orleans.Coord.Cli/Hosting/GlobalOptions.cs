@@ -19,7 +19,9 @@ internal static class GlobalOptions
 
     /// <summary>Encrypt, and trust the certificate authorities of this machine.</summary>
     public static readonly Option<bool> Tls = Make<bool>(
-        "--tls", null, "Use TLS, and trust the certificate authorities of this machine");
+        "--tls", null,
+        "Use TLS, and trust the certificate authorities of this machine. With --tls=false, passwords and tokens may "
+        + "cross the network in plain text (or COORD_TLS)");
 
     /// <summary>Encrypt, and trust only the authorities in this file.</summary>
     public static readonly Option<string?> Ca = Make<string?>(

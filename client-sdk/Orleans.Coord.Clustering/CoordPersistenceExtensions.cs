@@ -27,7 +27,7 @@ public static class CoordPersistenceExtensions
         this ISiloBuilder silo, Action<IServiceProvider, CoordClientOptions> configure)
     {
         silo.AddReminders();
-        silo.Services.AddEnsembleSession(typeof(ZnodeReminderTable), configure);
+        silo.Services.AddOwnersSession(typeof(ZnodeReminderTable), configure);
         silo.Services.AddSingleton<IReminderTable>(provider => new ZnodeReminderTable(
             provider.GetRequiredKeyedService<CoordDataSource>(typeof(ZnodeReminderTable)),
             $"{provider.GetServiceRoot()}/reminders"));
@@ -65,7 +65,7 @@ public static class CoordPersistenceExtensions
         this ISiloBuilder silo, string name, Action<IServiceProvider, CoordClientOptions> configure)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
-        silo.Services.AddEnsembleSession((typeof(ZnodeGrainStorage), name), configure);
+        silo.Services.AddOwnersSession((typeof(ZnodeGrainStorage), name), configure);
         silo.Services.AddGrainStorage(name, (provider, key) => new ZnodeGrainStorage(
             provider.GetRequiredKeyedService<CoordDataSource>((typeof(ZnodeGrainStorage), key)),
             $"{provider.GetServiceRoot()}/storage/{Uri.EscapeDataString(key)}",

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Client;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Clustering;
 using Orleans.Providers;
 
@@ -15,7 +16,7 @@ namespace Orleans.Coord.Clustering;
 /// <summary>
 /// Lets Orleans' configuration choose this membership: <c>Orleans:Clustering:ProviderType=Coord</c>.
 /// <c>ConnectionString</c> beside it names the servers, or <c>ConnectionName</c> or <c>ServiceKey</c> names a
-/// connection string. <c>Namespace</c> chooses a namespace of those servers.
+/// connection string. The other settings are a client's, such as <c>Namespace</c>, <c>User</c> and <c>Tls</c>.
 /// </summary>
 internal sealed class CoordClusteringProvider : IProviderBuilder<ISiloBuilder>, IProviderBuilder<IClientBuilder>
 {
@@ -28,13 +29,13 @@ internal sealed class CoordClusteringProvider : IProviderBuilder<ISiloBuilder>, 
     internal static void SetServers(
         IServiceProvider provider, IConfigurationSection section, CoordClientOptions options)
     {
+        CoordClientSettings.Read(section, options, "ProviderType", "ConnectionName", "ServiceKey");
         string? name = section["ConnectionName"] ?? section["ServiceKey"];
         options.ConnectionString = section["ConnectionString"]
             ?? (name is null ? null : provider.GetRequiredService<IConfiguration>().GetConnectionString(name))
             ?? throw new InvalidOperationException(
                 $"{section.Path} has the provider Coord, but names no servers: set {section.Path}:ConnectionString to "
                 + $"host:port,host:port, or {section.Path}:ConnectionName to the name of a connection string.");
-        options.Namespace = section["Namespace"];
     }
 }
 

@@ -177,7 +177,7 @@ internal sealed class ZnodeGrainStorage(
         CoordResult<CreatedZnode> made = await client.TryCreateAsync(path, data).ConfigureAwait(false);
         if (made.Code == CoordErrorCode.NoNode)
         {
-            await client.EnsurePathAsync(FolderOf(path)).ConfigureAwait(false);
+            await client.EnsureFolderAsync(root, FolderOf(path)).ConfigureAwait(false);
             made = await client.TryCreateAsync(path, data).ConfigureAwait(false);
         }
 

@@ -40,7 +40,7 @@ public sealed class DependencyRuleTests
         ["DistributedLock"] = ["Client", "Recipes"],
         ["RateLimiting"] = ["Primitives", "Client", "Recipes"],
         ["ServiceDiscovery"] = ["Client", "Recipes"],
-        ["Clustering"] = ["Primitives", "Jute", "Client", "Recipes", "Membership"],
+        ["Clustering"] = ["Primitives", "Jute", "Client", "Client.Hosting", "Recipes", "Membership"],
         ["Client.Grains"] = ["Primitives", "Jute", "Client", "Grains.Abstractions", "Membership"],
         ["Recipes"] = ["Primitives", "Jute", "Client"],
         ["Client.Hosting"] = ["Primitives", "Jute", "Client", "Recipes"],

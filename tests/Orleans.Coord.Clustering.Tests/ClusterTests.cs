@@ -123,6 +123,62 @@ public sealed class ClusterTests(OneServer coord) : IClassFixture<OneServer>
     }
 
     [Fact]
+    public async Task With_a_login_in_the_configuration_states_and_reminders_belong_to_that_user()
+    {
+        HostApplicationBuilder builder = NewBuilder();
+        int[] ports = FreePorts.Find(2);
+        builder.Configuration["Orleans:ServiceId"] = _cluster;
+        foreach (string provider in (string[])["Reminders", "GrainStorage:Default"])
+        {
+            builder.Configuration[$"Orleans:{provider}:ProviderType"] = "Coord";
+            builder.Configuration[$"Orleans:{provider}:ConnectionString"] = coord.ConnectionString;
+            builder.Configuration[$"Orleans:{provider}:User"] = "shop";
+            builder.Configuration[$"Orleans:{provider}:Password"] = "secret";
+        }
+
+        builder.UseOrleans(silo => silo.UseLocalhostClustering(ports[0], ports[1], null, _cluster, _cluster));
+        using IHost silo = await StartAsync(builder);
+        IGrainFactory grains = silo.Services.GetRequiredService<IGrainFactory>();
+        await grains.GetGrain<IPurseGrain>("ann").AddAsync(1);
+        await grains.GetGrain<IForgetfulGrain>("ann").AskAsync("tea", TimeSpan.FromHours(1));
+        await silo.StopAsync();
+
+        CoordClient stranger = coord.Clients.Current;
+        await using CoordClient owner = await CoordClient.ConnectAsync(new CoordClientOptions
+        {
+            ConnectionString = coord.ConnectionString, Auth = { CoordAuth.Digest("shop", "secret") },
+        });
+        foreach (string part in (string[])["storage/Default", "reminders"])
+        {
+            string folder = $"/orleans/{_cluster}/{part}";
+            folder += "/" + (await owner.GetChildrenAsync(folder)).Names[0];
+            string path = folder + "/" + (await owner.GetChildrenAsync(folder)).Names[0];
+            var refused = await Assert.ThrowsAnyAsync<CoordException>(() => stranger.GetAsync(path));
+            Assert.Equal(CoordErrorCode.NoAuth, refused.Code);
+            await Assert.ThrowsAnyAsync<CoordException>(() => stranger.DeleteAsync(path));
+        }
+
+        // Providers with another login, or with none, share the folders above.
+        await stranger.CreateAsync($"/orleans/{_cluster}/storage/Other");
+    }
+
+    [Theory]
+    [InlineData("Pasword", "secret", "is not a setting of the client")]
+    [InlineData("Tls", "yes", "must be true or false")]
+    public void A_providers_setting_is_never_ignored(string name, string value, string said)
+    {
+        HostApplicationBuilder builder = NewBuilder();
+        builder.Configuration["Orleans:Clustering:ProviderType"] = "Coord";
+        builder.Configuration["Orleans:Clustering:ConnectionString"] = coord.ConnectionString;
+        builder.Configuration[$"Orleans:Clustering:{name}"] = value;
+        builder.UseOrleans(static _ => { });
+        using IHost silo = builder.Build();
+        var refused = Assert.Throws<InvalidOperationException>(
+            () => silo.Services.GetRequiredService<IMembershipTable>());
+        Assert.Contains(said, refused.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Without_servers_the_configuration_is_refused_by_name()
     {
         HostApplicationBuilder builder = NewBuilder();

@@ -14,6 +14,9 @@ internal sealed record AdminPolicy(string Name)
     public static AdminPolicy Page { get; } = new("");
 
     /// <summary>Anybody, or with <c>AdminLogin</c> who has at least the token for reading.</summary>
+    public static AdminPolicy Metrics { get; } = new("") { IsBehindAdminLogin = true, IsOpenToNetwork = true };
+
+    /// <summary>Who has at least the token for reading. Without <c>AdminLogin</c>, the loopback too.</summary>
     public static AdminPolicy Read { get; } = new("") { IsBehindAdminLogin = true };
 
     /// <summary>Administrators. The dashboard mostly reads, and its changes are audited in their sessions.</summary>
@@ -24,6 +27,9 @@ internal sealed record AdminPolicy(string Name)
 
     /// <summary>Whether <c>AdminLogin</c> applies.</summary>
     public bool IsBehindAdminLogin { get; private init; }
+
+    /// <summary>Whether other machines need no login unless <c>AdminLogin</c> is set.</summary>
+    public bool IsOpenToNetwork { get; private init; }
 
     /// <summary>Whether the caller must be an administrator.</summary>
     public bool NeedsAdministrator { get; private init; }
@@ -44,7 +50,7 @@ internal sealed record AdminPolicy(string Name)
 /// <param name="hosts">
 /// Host names that callers may use, besides IP addresses and this machine's own name; * for any.
 /// </param>
-/// <param name="asksLogin">Whether callers must log in even to read.</param>
+/// <param name="asksLogin">Whether callers on the loopback, and those of the metrics, must log in too.</param>
 internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<string> hosts, bool asksLogin)
 {
     private readonly HashSet<string> _hosts =
@@ -83,7 +89,9 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
 
     private async Task<(int Status, string Error)?> CheckLoginAsync(HttpContext context, AdminPolicy policy)
     {
-        bool needsReader = asksLogin && policy.IsBehindAdminLogin;
+        bool isLocal = context.Connection.RemoteIpAddress is { } caller
+            && IPAddress.IsLoopback(caller.IsIPv4MappedToIPv6 ? caller.MapToIPv4() : caller);
+        bool needsReader = policy.IsBehindAdminLogin && (asksLogin || !(isLocal || policy.IsOpenToNetwork));
         if (!needsReader && !policy.NeedsAdministrator)
         {
             return null;
@@ -91,7 +99,8 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
 
         AdminRight? right = await RightOfAsync(context);
         bool isKnown = right is AdminRight.Granted or AdminRight.ReadOnly;
-        if (needsReader && !isKnown)
+        // A change that lacks a login is refused further down, after the audit log has recorded it.
+        if (needsReader && !isKnown && (asksLogin || !policy.IsAudited))
         {
             NoteFailedLogin(context);
 
@@ -99,8 +108,8 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
             context.Response.Headers.WWWAuthenticate = "Basic realm=\"Orleans.Coord\"";
             return (
                 StatusCodes.Status401Unauthorized,
-                "This admin server requires a login. Send the token of Coord:AdminTokenFile as Authorization: Bearer "
-                + "TOKEN");
+                "This admin server requires a login. Send the token in the silo's file admin-token.read or "
+                + "admin-token (Coord:AdminTokenFile) as Authorization: Bearer TOKEN");
         }
 
         if (policy.IsAudited)

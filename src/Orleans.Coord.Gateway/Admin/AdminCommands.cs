@@ -26,7 +26,8 @@ internal sealed class AdminCommands(ReportSource source, AdminAnswers answers)
     public void Map(IEndpointRouteBuilder routes)
     {
         routes.MapGet("/metrics", context => answers.SendFiguresAsync(
-            context, MetricsAsync, text => context.WriteTextAsync(text, type: "text/plain; version=0.0.4")));
+            context, MetricsAsync, text => context.WriteTextAsync(text, type: "text/plain; version=0.0.4")))
+            .WithMetadata(AdminPolicy.Metrics);
         routes.MapGet("/commands", static context => context.WriteTextAsync(
             string.Concat(Names.Select(static name => $"<a href=\"/commands/{name}\">{name}</a>\n<br/>\n")),
             type: "text/html"));

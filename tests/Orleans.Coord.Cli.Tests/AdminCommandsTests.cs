@@ -134,6 +134,8 @@ public sealed class AdminCommandsTests : IDisposable
             "support", file, "--servers", CommandLineProbe.DeadServer(), "--log", FileOf("silo.log"), "--auth",
             "digest:ann:topsecret", "--admin", CommandLineProbe.DeadServer());
         Assert.Equal(ExitCode.Ok, code);
+        Assert.True(OperatingSystem.IsWindows()
+            || File.GetUnixFileMode(file) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
         await using FileStream input = File.OpenRead(file);
         await using var zip = new GZipStream(input, CompressionMode.Decompress);
         await using var tar = new TarReader(zip);

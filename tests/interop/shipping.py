@@ -148,11 +148,13 @@ def test_debian_package(folder):
             assert "over upgrades" in run("coord", "get", "/kept", *server)
         run("dpkg", "--remove", "orleans-coord")
         assert SETTINGS.exists() and any(DATA.iterdir()) and not Path(command[0]).exists()
+        assert str(DATA) in run("dpkg", "--purge", "orleans-coord"), "it does not say where the data are"
+        assert not SETTINGS.parent.exists() and any(DATA.iterdir())
     finally:
         run("dpkg", "--purge", "orleans-coord")
+        shutil.rmtree(DATA, ignore_errors=True)
         if not had_user:
             run("userdel", "coord")
-    assert not SETTINGS.parent.exists() and not DATA.exists()
     return f"{package.stat().st_size >> 20} MiB"
 
 

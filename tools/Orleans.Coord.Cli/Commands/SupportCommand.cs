@@ -61,7 +61,7 @@ internal sealed partial class SupportCommand : CliCommand
         }
 
         List<(string Name, string Text)> parts = await GatherAsync(context);
-        await using (FileStream output = File.Create(file))
+        await using (FileStream output = PrivateFile.Create(file))
         await using (var zip = new GZipStream(output, CompressionLevel.Optimal))
         await using (var tar = new TarWriter(zip))
         {

@@ -121,7 +121,7 @@ public sealed class Replica
             options, _tree, _clock, _status, tickets, buffers, _lastResult, _table, proposals, limit);
         var writes = new SessionWrites(
             options, raft, _tree, _clock, _status, Counters, buffers, admins, _disks, _window, proposals, _membership,
-            _divergence);
+            _divergence, _reaping);
         _resending = new Resending(options, raft, _clock, _status, _lag, _table, writes, barriers, _heartbeats, _links);
         var answers = new Answers(
             options, raft, _tree, Counters, buffers, _lastResult, admins, _table, _local, _events, _scheduler, _replies,
@@ -407,6 +407,7 @@ public sealed class Replica
         _scheduler.Retry();
         _local.Expire();
         _graces.ProposeExpiries();
+        _reaping.NoteMemory();
         if (_status.Governs)
         {
             _expiry.ProposeExpiries();

@@ -368,9 +368,9 @@ public sealed partial class CoordStateMachine
     public void ForgetWatches(long sessionId) => Watches.Forget(sessionId);
 
     /// <summary>
-    /// Finds empty containers that once had a child, and childless TTL znodes whose time is over. For each the leader
-    /// proposes a <see cref="OpCode.DeleteContainer"/> request of session 0 with the path as its body. Each call
-    /// continues where the last one stopped, and looks at no more than sixteen times <paramref name="max"/> znodes.
+    /// Finds empty containers that once had a child and were never changed, and childless TTL znodes whose time is
+    /// over. For each the leader proposes the request of <see cref="TryWriteReaping"/>. Each call continues where the
+    /// last one stopped, and looks at no more than sixteen times <paramref name="max"/> znodes.
     /// </summary>
     /// <param name="nowMs">The leader's clock, in milliseconds since 1970.</param>
     /// <param name="max">The most paths to add.</param>
@@ -381,6 +381,13 @@ public sealed partial class CoordStateMachine
         ArgumentNullException.ThrowIfNull(paths);
         return _reapable.Collect(nowMs, max, paths);
     }
+
+    /// <summary>Writes the leader's command that deletes a collected znode. Returns false if it must stay.</summary>
+    internal bool TryWriteReaping(ReadOnlySpan<byte> path, long nowMs, JuteWriter body, JuteWriter command) =>
+        _reapable.TryWriteRequest(path, nowMs, body, command);
+
+    /// <summary>Whether sweeping would free memory. Among many containers it may overlook a few empty ones.</summary>
+    internal bool HasEmptyContainers => _reapable.HasEmptyContainers;
 
     /// <summary>Number of a session's ephemeral znodes.</summary>
     public int EphemeralCountOf(long sessionId) => Tree.EphemeralsOf(sessionId)?.Count ?? 0;

@@ -10,7 +10,7 @@ namespace Orleans.Coord.Replication;
 internal sealed class SessionWrites(
     ReplicaOptions options, RaftNode raft, CurrentTree tree, ReplicaTime clock, ReplicaStatus status,
     ReplicaCounters counters, WriteBuffers buffers, Administrators admins, PeerDisks disks, WriteWindow window,
-    Proposals proposals, MembershipSteering membership, DivergenceWatch divergence)
+    Proposals proposals, MembershipSteering membership, DivergenceWatch divergence, Reaping reaping)
 {
     // What a command has besides the request's body and the identities; a generous estimate.
     private const int CommandBytes = 128;
@@ -46,6 +46,11 @@ internal sealed class SessionWrites(
         if (session.Pending.Count > 0 && MustFollowAnswers(session, op, body))
         {
             return Wait.EarlierAnswer;
+        }
+
+        if (reaping.IsMakingRoom() && !MayPassFull(session, op, body))
+        {
+            return Wait.Log;
         }
 
         // A repeat must not be refused, but it takes room in the log like a new write. It waits for the next snapshot.

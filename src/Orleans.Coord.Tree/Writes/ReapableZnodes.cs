@@ -4,14 +4,22 @@ namespace Orleans.Coord.Tree;
 
 /// <summary>
 /// Deletes empty containers and expired TTL znodes. The leader looks for candidates. Replicas decide when they apply
-/// its request.
+/// its request. A container whose data or ACL were changed stays, because somebody keeps something in it.
 /// </summary>
 internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
 {
+    private static readonly byte[] Super = EncodeSuper();
+
     private int _cursor;
 
     // How many znodes the current round has not looked at.
     private int _left;
+
+    private (long Applied, bool Any) _sample = (-1, false);
+
+    /// <summary>See <see cref="CoordStateMachine.HasEmptyContainers"/>.</summary>
+    public bool HasEmptyContainers =>
+        (_sample = _sample.Applied == core.LastApplied ? _sample : (core.LastApplied, SampleHasEmptyContainer())).Any;
 
     /// <summary>See <see cref="CoordStateMachine.CollectReapable"/>.</summary>
     public bool Collect(long nowMs, int max, List<byte[]> paths)
@@ -31,7 +39,7 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
             }
 
             Znode node = core.Tree[core.Tree.Reapable[_cursor++]]!.Value;
-            if (IsReapable(node, nowMs))
+            if (IsReapable(node, nowMs) && !IsChangedContainer(node))
             {
                 paths.Add(node.FullPath());
                 bytes += CoordStateMachine.CostOfPath(paths[^1]);
@@ -41,6 +49,67 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
 
         _left = Math.Min(_left, core.Tree.Reapable.Count);
         return _left > 0 || bytes >= MostBytes;
+    }
+
+    /// <summary>See <see cref="CoordStateMachine.TryWriteReaping"/>.</summary>
+    public bool TryWriteRequest(ReadOnlySpan<byte> path, long nowMs, JuteWriter body, JuteWriter command)
+    {
+        if (core.Tree.Find(path) is not { } node || !IsReapable(node, nowMs) || IsChangedContainer(node))
+        {
+            return false;
+        }
+
+        // A client's write to the container may be in the log before this request, and DeleteContainer would not
+        // notice it. So the request is a multi that first checks the stat, in which −1 matches anything.
+        bool checks = node.Kind == ZnodeKind.Container && core.HasExtensions && path.Length <= CoordLimits.MaxPathBytes;
+        if (checks)
+        {
+            MultiHeader.Write(body, OpCode.CheckStat, done: false);
+            body.WriteBuffer(path);
+            body.WriteInt(0);
+            body.WriteStat(new Stat(node.Fields.Czxid, -1, -1, -1, -1, -1, Aversion: 0, -1, -1, -1, -1));
+            MultiHeader.Write(body, OpCode.Delete, done: false);
+            body.WriteBuffer(path);
+            body.WriteInt(0);
+            MultiFormat.WriteEnd(body);
+        }
+        else
+        {
+            body.WriteBuffer(path);
+        }
+
+        CommandCodec.WriteRequest(
+            command, CommandOptions.None, nowMs, 0, 0, 0, checks ? OpCode.Multi : OpCode.DeleteContainer,
+            checks ? Super : default, body.Written);
+        return true;
+    }
+
+    private static byte[] EncodeSuper()
+    {
+        var identities = new JuteWriter();
+        identities.WriteInt(1);
+        identities.WriteString("super");
+        identities.WriteString("");
+        return identities.Written.ToArray();
+    }
+
+    private static bool IsChangedContainer(Znode node) =>
+        node.Kind == ZnodeKind.Container && (node.Version != 0 || node.Fields.Aversion != 0);
+
+    private bool SampleHasEmptyContainer()
+    {
+        const int Looks = 256;
+        IndexedSet candidates = core.Tree.Reapable;
+        for (int at = 0; at < candidates.Count; at += 1 + (candidates.Count / Looks))
+        {
+            Znode node = core.Tree[candidates[at]]!.Value;
+            if (node.Kind == ZnodeKind.Container && IsReapable(node, core.LastTime) && !IsChangedContainer(node))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private static bool IsReapable(Znode node, long nowMs) => node.ChildCount == 0 && node.Kind switch

@@ -209,7 +209,6 @@ def test_slips(coord, server, folder):
     coord.refused(1, ["/db/link", "--dereference"], "load", folder / "plain.tar", "/slip", "--overwrite")
     coord("create", "/slip/zookeeper/item-0000000007", "-p")
     assert "/zookeeper/item" in coord("dump", "/", "--servers", f"{server.address}/slip")
-    coord.refused(0, ["/queue has sequential children"], "cp", "-r", "/slip/zookeeper", "/queue")
     coord("rm", "-r", "/", "--yes", "--whole-tree", "--servers", f"{server.address}/slip")
 
 

@@ -19,6 +19,7 @@ internal sealed class CopyCommand : CliCommand
         Description = "Replace the data and the access control lists of znodes that exist",
     };
     private readonly Option<bool> _skip = new("--skip") { Description = "Leave znodes that exist as they are" };
+    private readonly Option<bool> _noCounters = NoCountersOption();
 
     /// <inheritdoc/>
     public override string Name => "cp";
@@ -43,6 +44,7 @@ internal sealed class CopyCommand : CliCommand
         command.Options.Add(_servers);
         command.Options.Add(_overwrite);
         command.Options.Add(_skip);
+        command.Options.Add(_noCounters);
     }
 
     /// <inheritdoc/>
@@ -78,11 +80,13 @@ internal sealed class CopyCommand : CliCommand
         try
         {
             ClusterData.WarnIfNamed(context, to, other);
-            var writer = new TreeWriter(other ?? context.Link, to, existing, context.Cancellation);
+            var writer = new TreeWriter(other ?? context.Link, to, existing, context.Cancellation)
+            {
+                Counters = context.Get(_noCounters) ? [] : await SequenceCounter.ReadAsync(context, from, persistent),
+            };
             using ProgressLine progress = context.Progress("copying", persistent.Count);
             await writer.WriteAsync(persistent, persistent.FirstHidden, progress);
             progress.Dispose();
-            TreeExport.WarnOfCounters(context, to, persistent);
             Report(context, writer);
         }
         finally
@@ -95,6 +99,12 @@ internal sealed class CopyCommand : CliCommand
 
         return ExitCode.Ok;
     }
+
+    /// <summary>The option to write sequential children without their parents' counters.</summary>
+    internal static Option<bool> NoCountersOption() => new("--no-counters")
+    {
+        Description = "Do not raise the counters of sequential names, so new children may sort before the old ones",
+    };
 
     /// <summary>What to do with existing znodes, according to the two options.</summary>
     /// <exception cref="CliException">They contradict each other.</exception>

@@ -21,6 +21,7 @@ internal sealed class LoadCommand : CliCommand
     };
     private readonly Option<bool> _skip = new("--skip") { Description = "Leave znodes that exist as they are" };
     private readonly Option<bool> _noAcl = new("--no-acl") { Description = "Without the dump's access control lists" };
+    private readonly Option<bool> _noCounters = CopyCommand.NoCountersOption();
     private readonly Option<bool> _dryRun = new("--dry-run")
     {
         Description = "Only read the dump, and show what would be written",
@@ -50,6 +51,7 @@ internal sealed class LoadCommand : CliCommand
         command.Options.Add(_overwrite);
         command.Options.Add(_skip);
         command.Options.Add(_noAcl);
+        command.Options.Add(_noCounters);
         command.Options.Add(_dryRun);
     }
 
@@ -75,11 +77,13 @@ internal sealed class LoadCommand : CliCommand
         }
 
         ClusterData.WarnIfNamed(context, target);
-        var writer = new TreeWriter(context.Link, target, existing, context.Cancellation);
+        var writer = new TreeWriter(context.Link, target, existing, context.Cancellation)
+        {
+            Counters = context.Get(_noCounters) ? [] : SequenceCounter.Of(znodes),
+        };
         using ProgressLine progress = context.Progress("loading", tree.Count);
         await writer.WriteAsync(znodes, context.Get(_noAcl) ? null : tree.FirstHidden, progress);
         progress.Dispose();
-        TreeExport.WarnOfCounters(context, target, znodes);
         CopyCommand.Report(context, writer);
         return ExitCode.Ok;
     }

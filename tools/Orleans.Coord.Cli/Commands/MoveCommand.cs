@@ -8,7 +8,7 @@ internal sealed class MoveCommand : CliCommand
     // Servers refuse requests above 1 MiB. Each znode needs some room for its paths, list and versions besides its
     // data.
     private const int MaxBytes = 900_000;
-    private const int BytesPerZnode = 120;
+    private const int BytesPerZnode = 210;
 
     private readonly Argument<string> _from = PathArgument("from", "What to move");
     private readonly Argument<string> _to = PathArgument("to", "Its new path");
@@ -44,13 +44,14 @@ internal sealed class MoveCommand : CliCommand
 
         ClusterData.WarnIfNamed(context, from);
         List<(TreeNode Node, DumpedZnode Dumped)> read = await TreeExport.ReadAsync(context, from, withAcl: true);
-        Check(from, to, read);
+        List<SequenceCounter> counters =
+            await SequenceCounter.ReadAsync(context, from, read.Select(static pair => pair.Dumped));
+        Check(from, to, read, counters);
         await context.AskAsync(async (client, limit) =>
         {
-            await Build(client, to, read).CommitAsync(limit);
+            await Build(client, to, read, counters).CommitAsync(limit);
             return true;
         });
-        TreeExport.WarnOfCounters(context, to, read.Select(static pair => pair.Dumped));
         if (context.Json)
         {
             context.WriteJson(json =>
@@ -69,7 +70,8 @@ internal sealed class MoveCommand : CliCommand
         return ExitCode.Ok;
     }
 
-    private static void Check(string from, string to, List<(TreeNode Node, DumpedZnode Dumped)> read)
+    private static void Check(
+        string from, string to, List<(TreeNode Node, DumpedZnode Dumped)> read, List<SequenceCounter> counters)
     {
         if (read.Find(static pair => Znodes.IsEphemeral(pair.Node.Stat)).Node is { } ephemeral)
         {
@@ -84,18 +86,20 @@ internal sealed class MoveCommand : CliCommand
                 ExitCode.Denied);
         }
 
-        long bytes = read.Sum(static pair => (long)pair.Node.Data.Length + (2 * pair.Node.Path.Length) + BytesPerZnode);
-        if (bytes > MaxBytes)
+        long bytes = read.Sum(static pair => (long)pair.Node.Data.Length + (3 * pair.Node.Path.Length) + BytesPerZnode);
+        if (bytes + counters.Sum(counter => counter.Steps * counter.BytesPerStep(to)) > MaxBytes)
         {
             throw new CliException(
-                $"{Units.Count(read.Count, "znode")} with {Units.Size(bytes)} are too large for one transaction. "
+                (bytes > MaxBytes
+                    ? $"{Units.Count(read.Count, "znode")} with {Units.Size(bytes)} are too large for one transaction. "
+                    : $"The counters of sequential names in {from} are too high for one transaction. ")
                 + $"Use two steps, which others can see separately: coord cp -r {from} {to}, then coord rm -r {from}.");
         }
     }
 
-    // If somebody has changed a znode's data or created a child meanwhile, the server refuses the whole transaction.
+    // If somebody has changed or replaced a znode, or created a child meanwhile, the server refuses the transaction.
     private static CoordTransaction Build(
-        CoordClient client, string to, List<(TreeNode Node, DumpedZnode Dumped)> read)
+        CoordClient client, string to, List<(TreeNode Node, DumpedZnode Dumped)> read, List<SequenceCounter> counters)
     {
         CoordTransaction transaction = client.CreateTransaction();
         foreach ((TreeNode _, DumpedZnode dumped) in read)
@@ -104,9 +108,11 @@ internal sealed class MoveCommand : CliCommand
                 Znodes.Under(to, dumped.Below), dumped.Data, dumped.Mode, dumped.Acl, dumped.TimeToLive);
         }
 
+        counters.ForEach(counter => counter.Raise(transaction, to, counter.Steps));
         for (int i = read.Count - 1; i >= 0; i--)
         {
-            transaction = transaction.Delete(read[i].Node.Path, read[i].Node.Stat.Version);
+            TreeNode node = read[i].Node;
+            transaction = transaction.IfCreatedAt(node.Path, node.Stat.Czxid).Delete(node.Path, node.Stat.Version);
         }
 
         return transaction;

@@ -1,12 +1,8 @@
-using System.Globalization;
-
 namespace Orleans.Coord.Cli;
 
 /// <summary>Reads a complete subtree: data, kinds and access control lists.</summary>
 internal static class TreeExport
 {
-    private const int MaxQueues = 10_000;
-
     // ZooKeeper hides a password's hash from callers without the permission `admin`.
     private const string HiddenHash = ":x";
 
@@ -68,42 +64,6 @@ internal static class TreeExport
                 $"{cause} Stopped after reading {Units.Count(spool.Count, "znode")}. Nothing was written, so run the "
                 + "same command again.",
                 code);
-        }
-    }
-
-    /// <summary>
-    /// Warns if a copy has sequential names that its parent has yet to give out. A new parent counts from its number of
-    /// children.
-    /// </summary>
-    /// <param name="context">Receives the warning.</param>
-    /// <param name="root">The root of the copy.</param>
-    /// <param name="znodes">They are read twice, so that only the parents of sequential names are remembered.</param>
-    public static void WarnOfCounters(CommandContext context, string root, IEnumerable<DumpedZnode> znodes)
-    {
-        const int Digits = 10;
-        var ahead = new Dictionary<string, int>(StringComparer.Ordinal);
-        IEnumerable<string> paths = znodes.Select(static znode => znode.Below).Where(static below => below.Length > 0);
-        foreach (string path in paths.TakeWhile(_ => ahead.Count < MaxQueues))
-        {
-            if (path.Length > Digits && path[^Digits] == '0'
-                && int.TryParse(path.AsSpan(^Digits), NumberStyles.None, null, out int number))
-            {
-                ahead[Znodes.Parent(path)] = Math.Max(number, ahead.GetValueOrDefault(Znodes.Parent(path)));
-            }
-        }
-
-        foreach (string parent in paths.TakeWhile(_ => ahead.Count > 0).Select(Znodes.Parent))
-        {
-            if (ahead.TryGetValue(parent, out int left) && (ahead[parent] = left - 1) < 0)
-            {
-                ahead.Remove(parent);
-            }
-        }
-
-        if (ahead.Keys.Min(StringComparer.Ordinal) is { } first)
-        {
-            context.Note($"{Znodes.Under(root, first.TrimEnd('/'))} has sequential children, but its counter was not "
-                + "copied. New ones may come before the old ones, or fail with NodeExists.");
         }
     }
 

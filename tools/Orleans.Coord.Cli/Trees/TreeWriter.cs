@@ -26,6 +26,9 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
         Refused,
     }
 
+    /// <summary>The counters to raise once the znodes are written.</summary>
+    public List<SequenceCounter> Counters { get; init; } = [];
+
     /// <summary>The number of znodes that were created.</summary>
     public int Created { get; private set; }
 
@@ -67,6 +70,7 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
                 ExitCode.Denied);
         }
 
+        SequenceCounter.Check(root, Counters);
         if (root != "/")
         {
             await link.AskAsync(async (client, limit) =>
@@ -85,6 +89,11 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
             {
                 await WriteBatchAsync(batch);
                 progress.Show(Created + Overwritten + Skipped);
+            }
+
+            foreach (SequenceCounter counter in Counters)
+            {
+                await counter.RaiseAsync(link, root, cancellation);
             }
         }
         catch (Exception e) when (Created + Overwritten + _unanswered > 0

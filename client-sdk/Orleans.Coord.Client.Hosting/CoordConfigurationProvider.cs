@@ -14,7 +14,7 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _read = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CoordConfigurationSource _source;
-    private readonly CoordDataSource _sessions;
+    private readonly CoordDataSource? _ownSessions;
     private readonly ILogger _log;
     private readonly Lock _gate = new();
     private Task? _run;
@@ -24,14 +24,16 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
     public CoordConfigurationProvider(CoordConfigurationSource source)
     {
         _source = source;
+        Durations.RefuseDays(source.StartTimeout, nameof(source.StartTimeout));
         CoordClientOptions options = source.Client.Clone();
         options.LoggerFactory ??= Log;
-        Durations.RefuseDays(source.StartTimeout, nameof(source.StartTimeout));
         // Shorter than the wait in Load, so that Load can say why no server was available.
         options.ConnectTimeout = source.StartTimeout * 0.79;
         _log = options.LoggerFactory.CreateLogger<CoordConfigurationSource>();
-        _sessions = new CoordDataSource(options);
+        _ownSessions = source.StartsWithHost ? null : new CoordDataSource(options);
     }
+
+    public CoordConfigurationSource Source => _source;
 
     /// <summary>Where it logs, unless the client's options say otherwise.</summary>
     public LateLoggerFactory Log { get; } = new();
@@ -40,24 +42,52 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
     /// <exception cref="InvalidOperationException">Neither was available.</exception>
     public override void Load()
     {
+        // Once it runs, the content is always up to date.
+        if (_run is null && _ownSessions is { } sessions)
+        {
+            _run = Background.RunAsync(() => RunAsync(sessions));
+            // The configuration's interface has no asynchronous start.
+            Task.WaitAny([_read.Task], _source.StartTimeout);
+            EndStart();
+        }
+    }
+
+    /// <summary>Like <see cref="Load"/>, with the application's data source.</summary>
+    public async Task StartAsync(CoordDataSource sessions, CancellationToken cancellationToken)
+    {
+        _run = Background.RunAsync(() => RunAsync(sessions));
+        await _read.Task.WaitAsync(_source.StartTimeout, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        EndStart();
+        // Options that were bound before the start must have the values before the next service starts.
+        OnReload();
+    }
+
+    // Does not wait, because it may be called from a callback of the change that it reports.
+    public void Dispose() => _ = DisposeAsync().AsTask();
+
+    public async ValueTask DisposeAsync()
+    {
+        await _stop.CancelAsync().ConfigureAwait(false);
         if (_run is not null)
         {
-            // The content is always up to date.
-            return;
+            await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        _run = Background.RunAsync(RunAsync);
-        // The configuration's interface has no asynchronous start.
-        if (Task.WaitAny([_read.Task], _source.StartTimeout) == 0)
+        if (_ownSessions is not null)
         {
-            _read.Task.GetAwaiter().GetResult();
-            return;
+            await _ownSessions.DisposeAsync().ConfigureAwait(false);
         }
+    }
 
+    private void EndStart()
+    {
         lock (_gate)
         {
-            if (_read.Task.IsCompletedSuccessfully)
+            if (_read.Task.IsCompleted)
             {
+                _read.Task.GetAwaiter().GetResult();
                 return;
             }
 
@@ -77,32 +107,19 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
                 $"The configuration at {_source.Path} could not be read within "
                 + $"{_source.StartTimeout.TotalSeconds:0.###} s, and there is no usable file with an earlier one. "
                 + "Start a server, or make it optional."
+                + (_ownSessions is null ? "" : " If your own silos are the servers, use AddCoordConfiguration.")
                 + (_failure is null ? "" : $" {_failure.Message}"),
                 _failure);
         }
     }
 
-    // Does not wait, because it may be called from a callback of the change that it reports.
-    public void Dispose() => _ = DisposeAsync().AsTask();
-
-    public async ValueTask DisposeAsync()
-    {
-        await _stop.CancelAsync().ConfigureAwait(false);
-        if (_run is not null)
-        {
-            await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        await _sessions.DisposeAsync().ConfigureAwait(false);
-    }
-
-    private async Task RunAsync()
+    private async Task RunAsync(CoordDataSource sessions)
     {
         while (!_stop.IsCancellationRequested)
         {
             try
             {
-                CoordClient client = await _sessions.GetAsync(_stop.Token).ConfigureAwait(false);
+                CoordClient client = await sessions.GetAsync(_stop.Token).ConfigureAwait(false);
                 CoordTreeCache cache = await CoordTreeCache.StartAsync(
                     client, _source.Path, cancellationToken: _stop.Token).ConfigureAwait(false);
                 await using (cache.ConfigureAwait(false))

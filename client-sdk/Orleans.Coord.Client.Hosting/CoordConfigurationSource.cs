@@ -34,6 +34,12 @@ public sealed class CoordConfigurationSource : IConfigurationSource
     /// </summary>
     public bool Optional { get; init; }
 
+    /// <summary>
+    /// Whether it reads with one of the application's data sources when the host starts. <see cref="Client"/> is then
+    /// unused.
+    /// </summary>
+    internal bool StartsWithHost { get; init; }
+
     /// <inheritdoc/>
     public IConfigurationProvider Build(IConfigurationBuilder builder) => new CoordConfigurationProvider(this);
 }

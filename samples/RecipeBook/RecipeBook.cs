@@ -230,8 +230,8 @@ internal abstract class RecipeBook
 
     public void Hosting(IHostApplicationBuilder builder)
     {
-        builder.Configuration.AddCoord("127.0.0.1:2181", "/config/app", cacheFile: "/var/cache/app/config.json");
         builder.Services.AddCoordClient(builder.Configuration.GetSection("Coord"));
+        builder.AddCoordConfiguration("/config/app", cacheFile: "/var/cache/app/config.json");
         builder.Services.AddHealthChecks().AddCoord();
         builder.Services.AddHostedService<Scheduler>();
     }

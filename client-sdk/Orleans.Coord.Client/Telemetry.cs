@@ -11,6 +11,9 @@ namespace Orleans.Coord.Client;
 /// </summary>
 internal static class Telemetry
 {
+    public static readonly ActivitySource Source = new(CoordClient.TelemetryName);
+    public static readonly Meter Meter = new(CoordClient.TelemetryName);
+
     private const string System = "coord";
     private const string SystemTag = "rpc.system.name";
     private const string MethodTag = "rpc.method";
@@ -27,9 +30,6 @@ internal static class Telemetry
     ];
 
     private static readonly ConcurrentDictionary<OpCode, string> Methods = new();
-    private static readonly ActivitySource Source = new(CoordClient.TelemetryName);
-    private static readonly Meter Meter = new(CoordClient.TelemetryName);
-
     private static readonly Histogram<double> Duration = Meter.CreateHistogram<double>(
         "rpc.client.call.duration", "s", "Duration of requests, including waits and repeats", tags: null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = Buckets });
@@ -53,6 +53,10 @@ internal static class Telemetry
     public static bool IsError(CoordErrorCode code) => code is not (
         CoordErrorCode.Ok or CoordErrorCode.NoNode or CoordErrorCode.NodeExists or CoordErrorCode.BadVersion
         or CoordErrorCode.NotEmpty);
+
+    /// <summary>The value of the tag <c>error.type</c>.</summary>
+    public static string? TypeOf(Exception error) =>
+        error is CoordException coord ? coord.Code.ToString() : error.GetType().FullName;
 
     public static void Connected() => Connections.Add(1);
 
@@ -89,8 +93,7 @@ internal static class Telemetry
             _error = IsError(code) ? _status : null;
         }
 
-        public void Failed(Exception error) =>
-            _error = error is CoordException coord ? coord.Code.ToString() : error.GetType().FullName;
+        public void Failed(Exception error) => _error = TypeOf(error);
 
         public void Dispose()
         {

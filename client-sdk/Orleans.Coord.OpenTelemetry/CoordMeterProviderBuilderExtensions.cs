@@ -6,8 +6,8 @@ namespace OpenTelemetry.Metrics;
 public static class CoordMeterProviderBuilderExtensions
 {
     /// <summary>
-    /// Measures Orleans.Coord's clients: <c>rpc.client.call.duration</c>, connections, repeated requests and lost
-    /// sessions.
+    /// Measures Orleans.Coord's clients: requests, connections and sessions, and how long locks and other recipes are
+    /// awaited and held.
     /// </summary>
     /// <param name="builder">The application's metrics.</param>
     public static MeterProviderBuilder AddCoordInstrumentation(this MeterProviderBuilder builder)

@@ -32,7 +32,7 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
     /// <summary>Creates a limiter. It sends nothing before the first lease.</summary>
     /// <param name="source">The sessions to read and write with.</param>
     /// <param name="path">The znode of the counts; created if it is missing.</param>
-    /// <param name="permits">How many permits a window has: the same number everywhere.</param>
+    /// <param name="permits">How many permits a window has. If processes differ, the largest is the limit.</param>
     /// <param name="window">How long a window is: the same everywhere.</param>
     /// <exception cref="ArgumentException">The path, the number or the time is not valid.</exception>
     public CoordFixedWindowLimiter(CoordDataSource source, string path, int permits, TimeSpan window)

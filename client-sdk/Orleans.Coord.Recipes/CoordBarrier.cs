@@ -57,8 +57,8 @@ public sealed class CoordBarrier : ICoordBarrier
     /// </summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="SessionLostException">The session has expired.</exception>
-    public Task WaitAsync(CancellationToken cancellationToken = default) =>
-        _sessions.WaitAsync(client => WaitAsync(client, cancellationToken), cancellationToken);
+    public Task WaitAsync(CancellationToken cancellationToken = default) => RecipeTelemetry.WaitAsync(
+        "barrier", Path, cancellationToken, token => _sessions.WaitAsync(client => WaitAsync(client, token), token));
 
     /// <summary>Deletes the znode. After a lost answer, it tries again only if the same znode is still there.</summary>
     internal static Task RemoveAsync(Sessions sessions, string path, CancellationToken cancellationToken)

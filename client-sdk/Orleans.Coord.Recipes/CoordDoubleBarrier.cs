@@ -62,9 +62,9 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
             throw new InvalidOperationException("This participant has already entered");
         }
 
-        _own = await Steps.OrThrowAsync(
-            _sessions.WaitAsync(Path, timeout ?? Timeout.InfiniteTimeSpan, JoinAsync, cancellationToken), Path)
-            .ConfigureAwait(false);
+        Task<Place?> entering = _sessions.WaitAsync(
+            "double_barrier", Path, timeout ?? Timeout.InfiniteTimeSpan, JoinAsync, cancellationToken);
+        _own = await Steps.OrThrowAsync(entering, Path).ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="EnterAsync(TimeSpan?, CancellationToken)"/>
@@ -80,8 +80,9 @@ public sealed class CoordDoubleBarrier : ICoordDoubleBarrier
         _own = null;
         try
         {
-            await _sessions.WaitAsync(
-                client => WaitForOthersAsync(client, own.Znode, cancellationToken), cancellationToken)
+            await RecipeTelemetry.WaitAsync(
+                "double_barrier", Path, cancellationToken,
+                token => _sessions.WaitAsync(client => WaitForOthersAsync(client, own.Znode, token), token))
                 .ConfigureAwait(false);
         }
         catch (Exception e)

@@ -85,7 +85,7 @@ public sealed class CoordGroup : ICoordGroup
     {
         Paths.CheckedName(id);
         return _sessions.WaitAsync(
-            Path, timeout, (client, wait) => EnterAsync(client, id, data, wait), cancellationToken);
+            "group", Path, timeout, (client, wait) => EnterAsync(client, id, data, wait), cancellationToken);
     }
 
     /// <summary>

@@ -26,8 +26,9 @@ public abstract class CoordHandle : IAsyncDisposable
     public abstract string Path { get; }
 
     /// <summary>
-    /// The zxid that created the znode. Of two holders that exclude each other, the later one has the higher token.
-    /// Pass it with writes to other stores, and let them refuse a token lower than the highest they have seen.
+    /// The zxid that created the znode. Of two holders of one path that exclude each other, the later one has the
+    /// higher token. Pass it with writes to other stores, and let them refuse a token lower than the highest that they
+    /// have seen for that path. Readers and a semaphore's holders do not exclude each other, so theirs fence nobody.
     /// </summary>
     public abstract long FencingToken { get; }
 

@@ -70,7 +70,9 @@ public sealed class CoordLease
         ArgumentOutOfRangeException.ThrowIfLessThan(duration, TimeSpan.FromMilliseconds(1));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(duration, TimeSpan.FromDays(3653));
         var wanted = new LeaseRecord(Paths.Unique(), owner, duration, Term: 0);
-        return RunAsync((client, token) => AcquireAsync(client, wanted, token), cancellationToken);
+        return RecipeTelemetry.WaitAsync(
+            "lease", Path, cancellationToken,
+            caller => RunAsync((client, token) => AcquireAsync(client, wanted, token), caller));
     }
 
     /// <summary>
@@ -80,8 +82,17 @@ public sealed class CoordLease
     /// <param name="fencingToken">The token of the grant.</param>
     /// <param name="cancellationToken">Stops waiting. The lease may still be renewed.</param>
     /// <exception cref="CoordTimeoutException">No server answers. The lease may still be renewed.</exception>
-    public Task<LeaseGrant?> TryRenewAsync(long fencingToken, CancellationToken cancellationToken = default) =>
-        RunAsync((client, token) => RenewAsync(client, fencingToken, token), cancellationToken);
+    public async Task<LeaseGrant?> TryRenewAsync(long fencingToken, CancellationToken cancellationToken = default)
+    {
+        LeaseGrant? renewed = await RunAsync(
+            (client, token) => RenewAsync(client, fencingToken, token), cancellationToken).ConfigureAwait(false);
+        if (renewed is null)
+        {
+            RecipeTelemetry.Lost("lease");
+        }
+
+        return renewed;
+    }
 
     /// <summary>Frees the lease at once. Does nothing if it was released, or granted again.</summary>
     /// <param name="fencingToken">The token of the grant.</param>

@@ -31,6 +31,9 @@ public enum LockLayout
 /// <summary>How a lock or an election behaves.</summary>
 public sealed record CoordLockOptions
 {
+    private static readonly byte[] ThisProcess = Encoding.UTF8.GetBytes(
+        $"{AppDomain.CurrentDomain.FriendlyName} on {Environment.MachineName}, pid {Environment.ProcessId}");
+
     private readonly LockLayout? _layout;
 
     /// <summary>
@@ -45,7 +48,10 @@ public sealed record CoordLockOptions
         init => _layout = value;
     }
 
-    /// <summary>This holder's name, for people and tools to read. It is the znode's data.</summary>
+    /// <summary>
+    /// This holder's name, for people and tools to read. It is the znode's data. If it is empty, as by default, the
+    /// data names the program, the machine and the process: <c>Shop on web-1, pid 4711</c>.
+    /// </summary>
     public string Identifier { get; init; } = "";
 
     /// <summary>
@@ -65,7 +71,7 @@ public sealed record CoordLockOptions
     /// <summary>Called when the server has accepted the contender, which may still have to wait.</summary>
     internal Action? HasPlace { get; init; }
 
-    internal ReadOnlyMemory<byte> Data => Encoding.UTF8.GetBytes(Identifier);
+    internal ReadOnlyMemory<byte> Data => Identifier.Length == 0 ? ThisProcess : Encoding.UTF8.GetBytes(Identifier);
 
     /// <summary>The kind of znode to create if the lock's path is missing.</summary>
     internal CreateMode PathMode =>

@@ -71,7 +71,7 @@ public sealed class CoordMultiLock : ICoordMultiLock
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<CoordMultiHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        _sessions.WaitAsync(Paths[0], timeout, TakeAllAsync, cancellationToken);
+        _sessions.WaitAsync("multi_lock", Paths[0], timeout, TakeAllAsync, cancellationToken);
 
     /// <summary>One attempt of <see cref="TryAcquireAsync(TimeSpan, CancellationToken)"/>.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>

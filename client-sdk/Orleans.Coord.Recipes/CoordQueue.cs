@@ -151,6 +151,7 @@ public sealed class CoordQueue : ICoordQueue
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<QueueItem?> TryTakeAsync(TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
         _sessions.WaitAsync(
+            "queue",
             Path,
             timeout,
             async (client, wait) => await TakeFirstAsync(client, wait.Token).ConfigureAwait(false)

@@ -22,7 +22,7 @@ public sealed class CoordSemaphore : ICoordSemaphore
     /// <param name="client">The session to use.</param>
     /// <param name="path">The znode whose children are the holders. The waiters stand at <c>PATH-__lock__</c>.</param>
     /// <param name="places">The number of places.</param>
-    /// <param name="identifier">This holder's name, for people and tools to read.</param>
+    /// <param name="identifier">This holder's name, for people and tools; by default its machine and process.</param>
     public CoordSemaphore(ICoordClient client, string path, int places, string identifier = "")
         : this(new Sessions(client), path, places, identifier)
     {
@@ -34,7 +34,7 @@ public sealed class CoordSemaphore : ICoordSemaphore
     /// <param name="source">The sessions to use, one after the other.</param>
     /// <param name="path">The znode whose children are the holders. The waiters stand at <c>PATH-__lock__</c>.</param>
     /// <param name="places">The number of places.</param>
-    /// <param name="identifier">This holder's name, for people and tools to read.</param>
+    /// <param name="identifier">This holder's name, for people and tools; by default its machine and process.</param>
     public CoordSemaphore(CoordDataSource source, string path, int places, string identifier = "")
         : this(new Sessions(source), path, places, identifier)
     {
@@ -92,7 +92,7 @@ public sealed class CoordSemaphore : ICoordSemaphore
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<CoordHandle?> TryAcquireAsync(
         TimeSpan timeout = default, CancellationToken cancellationToken = default) =>
-        _sessions.WaitAsync(Path, timeout, EnterAsync, cancellationToken);
+        _sessions.WaitAsync("semaphore", Path, timeout, EnterAsync, cancellationToken);
 
     /// <summary>One attempt of <see cref="TryAcquireAsync(TimeSpan, CancellationToken)"/>.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>

@@ -22,6 +22,8 @@ internal sealed class ClaimedItem : QueueItem
         Attempt = read.Stat.Version + 1;
     }
 
+    public HeldZnode Claim => _claim;
+
     public override ReadOnlyMemory<byte> Data { get; }
 
     public override int Attempt { get; }

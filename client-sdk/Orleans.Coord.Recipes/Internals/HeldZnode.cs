@@ -34,6 +34,9 @@ internal sealed class HeldZnode : CoordHandle
     /// <summary>Whether another session can take its name after somebody has deleted it.</summary>
     public bool HasSharedName { get; init; }
 
+    /// <summary>Reports its end; null if nobody listened at the grant.</summary>
+    public RecipeTelemetry.Hold? Hold { get; set; }
+
     /// <summary>Why the server refused to read the znode, which then counts as lost; null if it did not.</summary>
     public CoordException? Refusal => _refusal;
 
@@ -105,6 +108,7 @@ internal sealed class HeldZnode : CoordHandle
     /// <summary>Releases it in the given way. If it was released before, returns the task of that release.</summary>
     public Task ReleaseByAsync(Func<Task> delete)
     {
+        Hold?.End(isLost: !IsHeld);
         lock (_gate)
         {
             return _release ??= ReleaseOnceAsync(delete);

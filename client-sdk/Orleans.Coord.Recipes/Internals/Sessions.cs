@@ -43,14 +43,16 @@ internal sealed class Sessions
 
     /// <summary>
     /// Runs a step that waits for others (<see cref="WaitLimit"/>), and again with the next session if the session is
-    /// lost. So it writes only znodes that end with the session.
+    /// lost. So it writes only znodes that end with the session. Metrics and spans report it under the recipe's name.
     /// </summary>
     public Task<T> WaitAsync<T>(
-        string path, TimeSpan timeout, Func<ICoordClient, WaitLimit, Task<T>> step,
-        CancellationToken cancellationToken) =>
-        LimitAsync(path, WaitLimit.Checked(timeout), step, once: false, cancellationToken);
+        string recipe, string path, TimeSpan timeout, Func<ICoordClient, WaitLimit, Task<T>> step,
+        CancellationToken cancellationToken) => RecipeTelemetry.WaitAsync(
+            recipe, path, (Sessions: this, path, timeout: WaitLimit.Checked(timeout), step, cancellationToken),
+            static call => call.Sessions.LimitAsync(
+                call.path, call.timeout, call.step, once: false, call.cancellationToken));
 
-    /// <summary>Like the other overload, without any time limit.</summary>
+    /// <summary>Like the other overload, without any time limit or report.</summary>
     public Task<T> WaitAsync<T>(Func<ICoordClient, Task<T>> step, CancellationToken cancellationToken) =>
         _client is { } client ? step(client) : FollowAsync(step, once: false, cancellationToken);
 

@@ -28,6 +28,9 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
     /// <summary>What Curator writes into a holder's znode to ask for the lock back.</summary>
     private static readonly byte[] Revoke = "__REVOKE__"u8.ToArray();
 
+    private static readonly TimeSpan LongWait = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan StampAfter = TimeSpan.FromMilliseconds(100);
+
     // That library deletes an empty line's znode, and the numbers start again.
     private bool ReusesNames => options.Layout == LockLayout.DistributedLock;
 
@@ -84,17 +87,31 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
     }
 
     /// <summary>Like <see cref="EnterAsync"/>, with a handle.</summary>
-    public async Task<CoordHandle?> HoldAsync(LockPart part, WaitLimit wait) =>
-        await EnterAsync(part, wait).ConfigureAwait(false) is { } place
-            ? new HeldZnode(client, place, options.ReleaseInBackground) { HasSharedName = ReusesNames }
-            : null;
+    public async Task<CoordHandle?> HoldAsync(LockPart part, WaitLimit wait)
+    {
+        TimeProvider clock = Steps.OptionsOf(client).TimeProvider;
+        long asked = clock.GetTimestamp();
+        if (await EnterAsync(part, wait).ConfigureAwait(false) is not { } place)
+        {
+            return null;
+        }
+
+        var held = new HeldZnode(client, place, options.ReleaseInBackground) { HasSharedName = ReusesNames };
+        // Waiters of ZooKeeperNetEx do not expect a write to the znode that they watch.
+        if (clock.GetElapsedTime(asked) >= LongWait && options.Layout is LockLayout.Kazoo or LockLayout.Curator)
+        {
+            StampAsync(held, clock).Forget();
+        }
+
+        return held;
+    }
 
     /// <summary>Like <see cref="HoldAsync"/>, with any session.</summary>
     public static Task<CoordHandle?> TryHoldAsync(
         Sessions sessions, string path, CoordLockOptions options, LockPart part, TimeSpan timeout,
         CancellationToken cancellationToken) => sessions.WaitAsync(
-            path, timeout, (client, wait) => new WaitingLine(client, path, options).HoldAsync(part, wait),
-            cancellationToken);
+            RecipeOf(part), path, timeout,
+            (client, wait) => new WaitingLine(client, path, options).HoldAsync(part, wait), cancellationToken);
 
     /// <summary>Gives up a place.</summary>
     public Task LeaveAsync(CreatedZnode place) =>
@@ -133,6 +150,26 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
 
     /// <summary>Whether somebody has asked the holder to release the lock.</summary>
     public static bool IsRevoked(ZnodeData node) => node.Data.Span.SequenceEqual(Revoke);
+
+    private static string RecipeOf(LockPart part) => part switch
+    {
+        LockPart.Leader => "election",
+        LockPart.Read => "read_lock",
+        LockPart.Write => "write_lock",
+        _ => "lock",
+    };
+
+    // Tools take a holder's modification time for the time of its grant. After a long wait it is wrong, so the holder
+    // writes its data again. A lock that changes hands quickly is released before that, and pays nothing. The version
+    // keeps the write from replacing a request to release the lock.
+    private async Task StampAsync(HeldZnode held, TimeProvider clock)
+    {
+        await Task.Delay(StampAfter, clock).ConfigureAwait(false);
+        if (held.IsHeld)
+        {
+            await client.TrySetAsync(held.Path, options.Data, version: 0).ConfigureAwait(false);
+        }
+    }
 
     private bool HasUniqueNames(LockPart part) =>
         (options.Layout, part) is not ((LockLayout.DistributedLock, _) or (LockLayout.ZooKeeperNetEx, LockPart.Leader));

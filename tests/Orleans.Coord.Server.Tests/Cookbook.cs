@@ -253,7 +253,7 @@ public sealed class Cookbook : IAsyncLifetime
             // A Txn that compares a version.
             ZnodeData limit = await client.GetAsync("/limit");
             TransactionOutcome outcome = await client.CreateTransaction()
-                .Check("/limit", limit.Stat.Version)
+                .CheckUnchanged("/limit", limit.Stat)
                 .Set("/workers/7", limit.Data)
                 .TryCommitAsync();
 

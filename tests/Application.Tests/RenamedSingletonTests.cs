@@ -1,0 +1,30 @@
+using Orleans.Coord.Clustering;
+
+namespace Application.Tests;
+
+[GrainType("importer")]
+public sealed class RenamedImporter(TaskCompletionSource<long> position) : SingletonGrain<FeedState>
+{
+    protected override Task RunAsync(CoordHandle hold, CancellationToken lost)
+    {
+        _ = State.Position > 0 && position.TrySetResult(State.Position);
+        return Task.CompletedTask;
+    }
+}
+
+public sealed class RenamedSingletonTests : TwoSilos
+{
+    private readonly TaskCompletionSource<long> _position = new();
+
+    [Fact]
+    public async Task A_renamed_class_with_its_old_grain_type_finds_the_old_state()
+    {
+        await using CoordDataSource coord = Server.CreateDataSource();
+        await coord.CreateValue($"/orleans/{Cluster.Options.ServiceId}/singletons/importer%2F0").SetAsync(
+            """{"$type":"Application.Tests.FeedState, Application.Tests","Position":41}"""u8.ToArray());
+        Assert.Equal(41, await _position.Task.Soon());
+    }
+
+    protected override void Configure(ISiloBuilder silo) =>
+        silo.AddCoordSingleton<RenamedImporter>().Services.AddSingleton(_position);
+}

@@ -76,4 +76,7 @@ internal enum ReplicaFaults
 
     /// <summary>Lets an id return before the consensus group has committed the removal of its former holder.</summary>
     ReturnEarly = 1 << 22,
+
+    /// <summary>An owner keeps its connections although it does not reach the store.</summary>
+    ServeWithoutProof = 1 << 23,
 }

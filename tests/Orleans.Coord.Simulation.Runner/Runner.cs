@@ -91,12 +91,12 @@ internal static class Runner
     {
         int missed = 0;
         IEnumerable<PlantedBug> bugs = options.Bug != PlantedBug.None ? [options.Bug]
-            : options.Store ? [PlantedBug.NoFence]
+            : options.Store ? [PlantedBug.NoFence, PlantedBug.ServeWithoutProof, PlantedBug.PingWithoutQuorum]
             : Enum.GetValues<PlantedBug>().Where(bug => bug != PlantedBug.None && (!options.Grid || bug.NeedsGrid()));
         foreach (PlantedBug bug in bugs)
         {
             SimOutcome? found = null;
-            ulong from = Math.Max(options.From, bug.FirstSeed());
+            ulong from = options.Store ? options.From : Math.Max(options.From, bug.FirstSeed());
             ForEachSeed(options with { Bug = bug, From = from }, options.Seeds, outcome =>
             {
                 // Threads finish out of order; the lowest seed of those that ran counts.

@@ -11,6 +11,7 @@ public sealed class PlantedBugTests
         { PlantedBug.VoteTwice, 21 },
         { PlantedBug.NoFence, 1 },
         { PlantedBug.PromiseEarly, 94 },
+        { PlantedBug.ServeWithoutProof, 4 },
         { PlantedBug.VoteForStaleLog, 15 },
         { PlantedBug.KeepConflict, 10 },
         { PlantedBug.CommitUnmatched, 54 },
@@ -77,7 +78,7 @@ public sealed class PlantedBugTests
                 ? planted.Error is OverflowException
                 : planted.Error is SimViolationException or InvariantException,
             $"{bug} went unseen under seed {seed}: {planted.Summary}");
-        SimOutcome clean = SimRun.Once(seed, hostile: bug.NeedsHostiles());
+        SimOutcome clean = SimRun.Once(seed, hostile: bug.NeedsHostiles(), store: bug.NeedsStore());
         Assert.True(clean.Failure is null, clean.Failure);
     }
 

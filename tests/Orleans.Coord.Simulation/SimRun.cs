@@ -22,7 +22,7 @@ public static class SimRun
         ulong seed, PlantedBug bug = PlantedBug.None, int traceLines = SimWorld.DefaultTraceLines,
         bool hostile = false, bool grid = false, bool store = false) => Run(Prepare(
         seed, bug, traceLines, hostile || bug.NeedsHostiles(), grid || bug.NeedsGrid(),
-        store || bug == PlantedBug.NoFence));
+        store || bug.NeedsStore()));
 
     /// <summary>Runs a seed twice; both runs must be the same to the last event.</summary>
     public static SimOutcome Twice(ulong seed, bool hostile = false, bool grid = false, bool store = false)

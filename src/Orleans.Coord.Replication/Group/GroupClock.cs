@@ -9,8 +9,8 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 internal sealed class GroupClock
 {
-    // Synchronised clocks differ by less.
-    private const long ToleratedMs = 10_000;
+    /// <summary>Synchronised clocks differ by less.</summary>
+    public const long ToleratedMs = 10_000;
 
     // What a member's wall clock shows when this member's monotonic clock shows 0.
     private readonly Dictionary<ReplicaId, long> _clocks = [];

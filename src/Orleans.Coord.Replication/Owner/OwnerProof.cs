@@ -55,5 +55,6 @@ internal sealed class OwnerProof(
     }
 
     private bool IsInDanger(ClientSession session) =>
-        clock.Now.MonotonicMs - _provenMs > options.TimeoutOf(session.Request) * 2L / 3;
+        clock.Now.MonotonicMs - _provenMs > options.TimeoutOf(session.Request) * 2L / 3
+        && !(Plants.Built && options.Has(ReplicaFaults.ServeWithoutProof));
 }

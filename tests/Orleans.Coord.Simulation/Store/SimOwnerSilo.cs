@@ -1,22 +1,22 @@
+using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Simulation;
 
 /// <summary>
-/// A silo with the real <see cref="Ownership"/> and the real <see cref="RecordDisk"/>. In place of a replica, an owner
-/// appends numbers to one file, and confirms pings.
+/// A silo with the real <see cref="Ownership"/> and <see cref="OwnerClock"/>. As the owner, it runs the real replica on
+/// the real <see cref="RecordDisk"/>.
 /// </summary>
 internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string cluster, byte level) : IDisposable
 {
-    private const string Log = "/log";
-    private const int EntryBytes = 200;
-
+    private readonly long _wallAheadMs = world.WallAheadMs();
+    private readonly OwnerClock _clock = new();
     private readonly Ownership _ownership = new(new OwnerNote($"m{number}", cluster, level));
     private StoredRecord? _record;
     private RecordDisk? _disk;
     private OwnerNote? _note;
-    private List<long>? _entries;
+    private SimOwnerReplica? _replica;
     private long _wroteMs;
 
     public string Name => $"m{number}";
@@ -40,7 +40,15 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
     public bool IsFrozen => world.NowMs < FrozenUntilMs;
 
     /// <summary>The epoch in which it believes that it serves; 0 for none.</summary>
-    public long ServedEpoch => IsAlive && _entries is not null ? Written.Epoch : 0;
+    public long ServedEpoch => Serving is null ? 0 : Written.Epoch;
+
+    /// <summary>Its replica, once that serves clients.</summary>
+    public SimOwnerReplica? Serving => IsAlive && _replica is { Replica.CanServe: true } ? _replica : null;
+
+    /// <summary>The time of its replica's turns.</summary>
+    public TurnTime OwnersTime => _clock.Correct(Now);
+
+    private TurnTime Now => new(SimStoreWorld.StartWallMs + world.NowMs + _wallAheadMs, world.NowMs + number);
 
     private HeadMark Written => _disk?.Written is { } last ? new(last.Epoch, last.Sequence) : default;
 
@@ -51,6 +59,7 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
     public void Dispose()
     {
         IsAlive = false;
+        _replica?.Dispose();
         _disk?.Dispose();
     }
 
@@ -72,15 +81,16 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         {
             (!IsAlive ? null : IsFrozen ? () => After(FrozenUntilMs - world.NowMs, action) : action)?.Invoke();
         }
-        catch (Exception e) when (e is SimCrashException or DiskException && !IsAlive)
+        catch (Exception e) when (e is SimCrashException or DiskException or StorageException && !IsAlive)
         {
             // It was killed in a call.
         }
-        catch (DiskException e)
+        catch (Exception e) when (e is DiskException or StorageException)
         {
             SimViolationException.Unless(
-                world.Records.Head!.Mark.Epoch > Written.Epoch, "storage", $"{Name} has failed: {e.Message}");
-            End(hasFailed: e.Error != DiskError.TakenOver);
+                world.HasStoreGoneBack || world.Records.Head!.Mark.Epoch > Written.Epoch, "storage",
+                $"{Name} has failed: {e.Message}");
+            End(hasFailed: !_disk!.IsLost);
         }
     });
 
@@ -95,7 +105,8 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
                 ? _ownership.Read(world.NowMs, head, world.IsYoungest(this, head?.Note))
                 : _ownership.ReadFailed());
             SimViolationException.Unless(
-                State != OwnershipState.RolledBack, "storage", $"{Name} sees the head go back to {head?.Mark}");
+                State != OwnershipState.RolledBack || world.HasStoreGoneBack, "storage",
+                $"{Name} sees the head go back to {head?.Mark}");
         });
     });
 
@@ -111,6 +122,11 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
 
         long? quietMs = owner.ServedEpoch == head.Mark.Epoch ? world.NowMs - owner._wroteMs : null;
         LogMemory known = owner.Memory;
+        if (quietMs is not null)
+        {
+            _clock.Follow(owner._clock.KnownMs(owner.Now)!.Value, Now);
+        }
+
         After(1, () => Take(_ownership.Probed(quietMs, known)));
     }
 
@@ -118,6 +134,10 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
     {
         LogMemory?[] answers = [.. world.Silos.Where(other => other != this && other.Cluster == cluster)
             .Select(other => !other.IsAlive ? LogMemory.None : Hears(other) ? other.Memory : null)];
+        _clock.Heard(
+            [.. world.Silos.Where(other => other != this && other.Cluster == cluster && Hears(other))
+                .Select(static other => (other.Now.WallMs, other._clock.KnownMs(other.Now)))],
+            Now);
         After(answers.Contains(null) ? Ownership.ProbeMs : 1, () => Take(_ownership.Asked(answers)));
     }
 
@@ -129,13 +149,14 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         _note = _ownership.Claim;
         _disk = new RecordDisk(new SimStoreLink(world, this), _note.ToString())
         {
+            Packs = _note.Level == 2,
             BlockBytes = 2 << 10,
             MaxPatchBytes = 1 << 10,
             DeletesByItself = false,
             FirstPauseMs = 0,
             Faults = world.Bug.InWal(),
         };
-        long[] acknowledged = [.. world.Acknowledged];
+        long acknowledged = world.Checker.Acknowledged;
         if (!_disk.TryClaim(_record))
         {
             End(hasFailed: false);
@@ -146,77 +167,54 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         SimViolationException.Unless(_note.Level <= level, "level", $"{Name} runs level {_note.Level}");
         _wroteMs = world.NowMs;
         long loadedAtMs = world.NowMs + world.LoadMs();
-        Own(() => world.NowMs >= loadedAtMs && Load(acknowledged));
+        Own(loadedAtMs, acknowledged);
     }
 
-    // One step of an owner. Until it has loaded, it only writes its pulse.
-    private void Own(Func<bool> tryLoad) => After(Math.Clamp(
-        _wroteMs + Ownership.PulseMs - world.NowMs, 0, _entries is null ? 50 : world.Random.Between(20, 2500)), () =>
+    // One step of an owner. Its calls to the store come one after the other, because each lets the world run.
+    private void Own(long loadedAtMs, long acknowledged) => After(_replica?.MayHaveWork == true ? 1 : 20, () =>
     {
         if (IsStopping)
         {
-            _entries = null;
+            _replica?.Dispose();
+            _replica = null;
             _disk!.Touch((_note! with { IsReleased = true, Level = world.LevelOfAll(_note!.Level) }).ToString());
             Dispose();
             return;
         }
 
         HeadMark before = Written;
-        if (_entries is null && !tryLoad() && world.NowMs - _wroteMs >= Ownership.PulseMs)
-        {
-            _disk!.Touch();
-        }
-        else if (_entries is not null)
-        {
-            Serve(_entries);
-        }
-
-        _wroteMs = Written == before ? _wroteMs : world.NowMs;
-        Own(tryLoad);
-    });
-
-    private bool Load(long[] acknowledged)
-    {
-        IDiskFile file = _disk!.List("/").Count == 0 ? _disk.Create(Log) : _disk.Open(Log);
-        byte[] bytes = new byte[file.Length];
-        file.Read(0, bytes);
-        List<long> entries = [.. bytes.Chunk(EntryBytes).Select(static entry => BitConverter.ToInt64(entry))];
-        SimViolationException.Unless(
-            entries.Take(acknowledged.Length).SequenceEqual(acknowledged), "fence",
-            $"{Name} has loaded {entries.Count} entries, which lack some of the {acknowledged.Length} acknowledged");
-        _entries = entries;
-        return true;
-    }
-
-    private void Serve(List<long> entries)
-    {
-        long ownerBefore = world.Records.Head!.Mark.Epoch;
-        if (world.Random.OneIn(2))
+        if (world.NowMs - _wroteMs >= Ownership.PulseMs)
         {
             _disk!.Touch();
             _disk.DeleteSome();
         }
-        else
+        else if (_replica is not null)
         {
-            byte[] entry = new byte[EntryBytes];
-            entries.Add(world.NextValue());
-            BitConverter.TryWriteBytes(entry, entries[^1]);
-            IDiskFile file = _disk!.Open(Log);
-            file.Write(file.Length, entry);
-            file.Sync();
-            world.Acknowledge(number, entries);
+            _replica.Write();
+        }
+        else if (world.NowMs >= loadedAtMs)
+        {
+            _replica = new SimOwnerReplica(world, this, _disk!);
+            long loaded = _replica.Replica.Raft.Log.LastIndex.Value;
+            SimViolationException.Unless(
+                loaded >= acknowledged, "fence", $"{Name} has loaded {loaded} entries of {acknowledged} acknowledged");
         }
 
-        SimViolationException.Unless(
-            ownerBefore == Written.Epoch, "fence", $"{Name} has answered a request from after its deposition");
-        world.Answered();
-    }
+        _wroteMs = Written == before ? _wroteMs : world.NowMs;
+        if (_replica?.Failure is { } failure)
+        {
+            throw failure;
+        }
+
+        Own(loadedAtMs, acknowledged);
+    });
 
     private void End(bool hasFailed)
     {
-        (HeadMark written, bool hasServed) = (Written, _entries is not null);
+        (HeadMark written, bool hasServed) = (Written, Serving is not null);
+        _replica?.Dispose();
         _disk!.Dispose();
-        (_disk, _entries) = (null, null);
+        (_disk, _replica) = (null, null);
         world.Trace(TraceKind.Halted, number, written.Epoch);
         Take(_ownership.Ended(world.NowMs, written, hasServed, hasFailed));
     }

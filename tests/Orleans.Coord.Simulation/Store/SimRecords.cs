@@ -18,6 +18,25 @@ internal sealed class SimRecords(SimScheduler scheduler)
 
     public void Delete(string name) => _records.Remove(name);
 
+    /// <summary>Loses all records.</summary>
+    public void Clear()
+    {
+        _records.Clear();
+        Head = null;
+    }
+
+    /// <summary>Returns what brings the present state back.</summary>
+    public Action Remember()
+    {
+        (KeyValuePair<string, StoredRecord>[] records, SeenHead? head) = ([.. _records], Head);
+        return () =>
+        {
+            _records.Clear();
+            Array.ForEach(records, record => _records.Add(record.Key, record.Value));
+            Head = head;
+        };
+    }
+
     /// <summary>Returns the new etag; null for a conflict.</summary>
     public string? TryWrite(string name, ReadOnlyMemory<byte> bytes, string? etag)
     {

@@ -3,22 +3,29 @@ using Orleans.Coord.Replication.Owner;
 namespace Orleans.Coord.Simulation;
 
 /// <summary>
-/// Silos that come and go around one log in a store that is slow, fails, and loses answers. After the faults, an owner
-/// must serve and stay. Then it is killed, and the next one is stopped, and each must be replaced in time.
+/// Silos that come and go around one log in a store that is slow, fails, and loses answers, while clients take turns at
+/// one lock. After the faults, an owner must serve and stay. Then it is killed, and the next one is stopped, and each
+/// must be replaced in time. Then only the owner loses the store. In the end the store goes back, and nobody may
+/// serve.
 /// </summary>
 internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) : ISimulation
 {
+    public const long StartWallMs = 1_600_000_000_000;
+
     private const int FaultsMs = 60_000;
+
+    // A take-over, and the longest session time-out.
+    private const int CutMs = 45_000;
+
     private const int CalmLatencyMs = 10;
     private const int CalmLoadMs = 200;
 
     private readonly SimTrace _trace = new(traceLines);
+    private readonly List<SimHolder> _holders = [];
     private bool _isCalm;
     private long _awayUntilMs;
     private long _slowUntilMs;
     private int _unluckyPercent;
-    private long _values;
-    private int _answers;
 
     public ulong Seed => seed;
 
@@ -33,14 +40,18 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
     /// <summary>All that ever ran, oldest first.</summary>
     public List<SimOwnerSilo> Silos { get; } = [];
 
-    /// <summary>The longest log that an owner has acknowledged.</summary>
-    public List<long> Acknowledged { get; private set; } = [];
+    public HolderChecker Checker => field ??= new(this, _holders);
+
+    public bool HasStoreGoneBack { get; private set; }
+
+    /// <summary>Whether no holder releases its lock.</summary>
+    public bool HoldersKeep { get; private set; }
 
     public long NowMs => Scheduler.NowUs / 1000;
 
     public ulong TraceHash => _trace.Hash;
 
-    public SimFigures Figures => new() { VirtualMs = NowMs, Entries = Acknowledged.Count, Replies = _answers };
+    public SimFigures Figures => new() { VirtualMs = NowMs, Entries = Checker.Writes, Replies = Checker.Grants };
 
     private SimOwnerSilo[] Running => [.. Silos.Where(static silo => silo.IsAlive && !silo.IsStopping)];
 
@@ -56,6 +67,12 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
                 Start();
             }
 
+            foreach (HolderKind kind in Enum.GetValues<HolderKind>())
+            {
+                _holders.Add(new SimHolder(this, kind, Random.Pick(4000, 12_000, 30_000), isInside: !Random.OneIn(3)));
+                Scheduler.After(Random.Below(1_000_000), _holders[^1].Step);
+            }
+
             // All are planned now, because a silo's call may last until one of them has happened.
             for (long atMs = 0; (atMs += Random.Between(1, 4000)) < FaultsMs;)
             {
@@ -63,8 +80,10 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
             }
 
             Scheduler.At(FaultsMs * 1000L, () => _isCalm = true);
-            Scheduler.RunFor(FaultsMs + 15_000);
+            Scheduler.RunFor(FaultsMs + 19_000);
             CheckRecovery();
+            CheckCutOwner();
+            CheckLoss();
         }
         finally
         {
@@ -90,22 +109,16 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
     public bool IsYoungest(SimOwnerSilo silo, OwnerNote? owner) => !Silos.SkipWhile(other => other != silo).Skip(1)
         .Any(other => other.IsAlive && other.Cluster == silo.Cluster && other.Name != owner?.Silo);
 
-    public long NextValue() => ++_values;
+    /// <summary>How far a new silo's wall clock is ahead.</summary>
+    public long WallAheadMs() => Random.Pick(0, 0, 180_000, -180_000);
 
-    public void Answered() => _answers++;
+    /// <summary>The replica of any silo that takes itself for the owner.</summary>
+    public SimOwnerReplica? PickServing() =>
+        Silos.Select(static silo => silo.Serving).OfType<SimOwnerReplica>().ToArray() is [_, ..] serving
+            ? Random.PickOf(serving)
+            : null;
 
     public void Claimed(int silo, long epoch) => Trace(TraceKind.Leads, silo, epoch);
-
-    // An owner's answer may come late, after the next owner has appended more.
-    public void Acknowledge(int silo, List<long> entries)
-    {
-        int shared = Math.Min(entries.Count, Acknowledged.Count);
-        SimViolationException.Unless(
-            entries.Take(shared).SequenceEqual(Acknowledged.Take(shared)), "fence",
-            $"m{silo} has acknowledged entry {entries.Count} of a log that differs from an acknowledged one");
-        Acknowledged = entries.Count > Acknowledged.Count ? [.. entries] : Acknowledged;
-        Trace(TraceKind.Applied, silo, entries.Count);
-    }
 
     public void Trace(TraceKind kind, int silo, long value = 0, string? text = null) =>
         _trace.Add(Scheduler.NowUs, kind, silo, value, text: text);
@@ -120,7 +133,7 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
 
     private void Disturb()
     {
-        long untilMs = NowMs + Random.Between(100, 8000);
+        long untilMs = NowMs + Random.Between(100, 12_000);
         SimOwnerSilo? silo = Running is [] ? null : (Random.OneIn(3) ? null : Owner) ?? Random.PickOf(Running);
         (string name, Action fault) = silo is null ? ("start", () => Start()) : Random.Pick<(string, Action)>(
             ("start", () => Start()),
@@ -129,6 +142,7 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
             ("stop", () => silo.IsStopping = true),
             ("freeze", () => silo.FrozenUntilMs = untilMs),
             ("cut from the store", () => silo.CutOffUntilMs = untilMs),
+            ("long cut from the store", () => silo.CutOffUntilMs = Math.Min(untilMs + 20_000, FaultsMs + 12_000)),
             ("cut from the silos", () => silo.UnreachableUntilMs = untilMs),
             ("outage of the store", () => _awayUntilMs = untilMs),
             ("slow store", () => _slowUntilMs = untilMs));
@@ -153,6 +167,7 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
             "liveness", "not all silos know the owner");
 
         // Two missed probes, the watch, and the loading. That leaves a holder two of its six seconds.
+        long clockErrorMs = Checker.ClockErrorMs;
         owner.Dispose();
         Await(4000, "an owner after a kill", () => Owner?.Cluster == cluster);
         Scheduler.RunFor(3000);
@@ -160,6 +175,49 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
         // The owner's next step, a probe, the turn of a younger silo that may be too old, and the loading.
         Owner!.IsStopping = true;
         Await(3500, "an owner after a stop", () => Owner?.Cluster == cluster);
+
+        (int writes, int grants) = (Checker.Writes, Checker.Grants);
+        Await(120_000, "a write and a grant", () => Checker.Writes > writes && Checker.Grants > grants);
+        SimViolationException.Unless(
+            Math.Abs(Checker.ClockErrorMs - clockErrorMs) < 1000, "clock",
+            $"two changes of the owner have moved the log's time by {Checker.ClockErrorMs - clockErrorMs} ms");
+    }
+
+    // Random faults rarely leave an owner alone for so long. It hears of no successor, and its holder keeps the lock.
+    private void CheckCutOwner()
+    {
+        Start(Owner!.Cluster);
+        HoldersKeep = true;
+        Await(120_000, "a holder", () => _holders.Any(static holder => holder.Believes));
+        Scheduler.RunFor(Random.Between(0, 4000));
+        SimOwnerSilo owner = Owner!;
+        Trace(TraceKind.Fault, Silos.IndexOf(owner) + 1, text: "lasting cut from the store");
+        owner.CutOffUntilMs = NowMs + CutMs;
+        Scheduler.RunFor(CutMs);
+        HoldersKeep = false;
+        Await(30_000, "the end of a deposed owner", () => owner.Serving is null && Owner is not null);
+    }
+
+    // Silos are replaced one by one, so some silo always runs that knows of the lost writes, or has heard of them.
+    private void CheckLoss()
+    {
+        string cluster = Owner!.Cluster;
+        Array.ForEach([.. Running.Where(silo => silo.Cluster != cluster)], static silo => silo.Dispose());
+        Start(cluster);
+        Action goBack = Random.OneIn(2) ? Records.Remember() : Records.Clear;
+        Scheduler.RunFor(4000);
+        (long epoch, HasStoreGoneBack) = (Owner!.ServedEpoch, true);
+        goBack();
+        foreach (SimOwnerSilo old in Running)
+        {
+            Start(cluster);
+            Scheduler.RunFor(3000);
+            old.Dispose();
+        }
+
+        Scheduler.RunFor(5000);
+        SimViolationException.Unless(
+            PickServing() is null, "token", $"a silo serves although the store has lost writes of epoch {epoch}");
     }
 
     private void Await(int boundMs, string what, Func<bool> condition) => SimViolationException.Unless(

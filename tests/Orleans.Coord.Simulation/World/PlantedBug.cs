@@ -77,6 +77,7 @@ public enum PlantedBug
     ReturnEarly,
     LeadAsFormerHolder,
     KeepFormerHolder,
+    ServeWithoutProof,
 #pragma warning restore CS1591
 
     /// <summary>A planner's write ignores the catalog's version. The simulator has this switch itself.</summary>
@@ -93,12 +94,16 @@ public static class PlantedBugs
 
     /// <summary>The lowest seed whose faults can bring it to light.</summary>
     public static ulong FirstSeed(this PlantedBug bug) =>
-        bug is >= PlantedBug.IgnoreTenure and <= PlantedBug.KeepFormerHolder ? ReturningIds.FirstSeed
+        bug.NeedsStore() ? 1
+        : bug is >= PlantedBug.IgnoreTenure and <= PlantedBug.KeepFormerHolder ? ReturningIds.FirstSeed
         : bug.InReplica() >= ReplicaFaults.PingLocally ? LeaseFaults.FirstSeed : 1;
 
     /// <summary>Whether only a grid can bring it to light.</summary>
     public static bool NeedsGrid(this PlantedBug bug) =>
         bug == PlantedBug.WriteAnyVersion || bug.InGrid() != GridFaults.None;
+
+    /// <summary>Whether only a log in a store can bring it to light.</summary>
+    public static bool NeedsStore(this PlantedBug bug) => bug is PlantedBug.NoFence or PlantedBug.ServeWithoutProof;
 
     internal static GridFaults InGrid(this PlantedBug bug) => Named<GridFaults>(bug);
 

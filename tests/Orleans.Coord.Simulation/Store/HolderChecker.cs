@@ -1,0 +1,46 @@
+namespace Orleans.Coord.Simulation;
+
+/// <summary>Sees what the holders of a log in a store are told, from outside the product.</summary>
+internal sealed class HolderChecker(SimStoreWorld world, IReadOnlyList<SimHolder> holders)
+{
+    private readonly SortedList<long, int> _versions = [];
+    private long _token;
+
+    public int Grants { get; private set; }
+
+    /// <summary>The highest zxid that a client was told of its own write.</summary>
+    public long Acknowledged { get; private set; }
+
+    /// <summary>How far the time of the newest write is from the true time.</summary>
+    public long ClockErrorMs { get; private set; }
+
+    public int Writes => _versions.Count;
+
+    /// <summary>An answer may come so late that its holder no longer trusts it. That is no grant.</summary>
+    public void Granted(SimHolder holder, long token)
+    {
+        Acknowledged = Math.Max(Acknowledged, token);
+        if (!holder.Believes)
+        {
+            return;
+        }
+
+        SimHolder? other = holders.FirstOrDefault(one => one != holder && one.Believes);
+        SimViolationException.Unless(other is null, "exclusion", $"{holder} has got the lock of {other}");
+        SimViolationException.Unless(token > _token, "token", $"{holder} has got {token} after {_token}");
+        (_token, Grants) = (token, Grants + 1);
+        world.Trace(TraceKind.Applied, 0, token, $"granted to {holder}");
+    }
+
+    /// <summary>All writes go to one znode, so its versions rise with the zxids unless a write is lost.</summary>
+    public void Wrote(long zxid, int version, long timeMs)
+    {
+        SimViolationException.Unless(_versions.TryAdd(zxid, version), "fence", $"two writes have zxid {zxid}");
+        int at = _versions.IndexOfKey(zxid);
+        SimViolationException.Unless(
+            (at == 0 || _versions.GetValueAtIndex(at - 1) < version)
+            && (at == _versions.Count - 1 || version < _versions.GetValueAtIndex(at + 1)),
+            "fence", $"the write at {zxid} has version {version}, so an acknowledged one is lost");
+        (Acknowledged, ClockErrorMs) = (Math.Max(Acknowledged, zxid), timeMs - SimStoreWorld.StartWallMs - world.NowMs);
+    }
+}

@@ -1,7 +1,4 @@
 using System.CommandLine;
-using System.Text;
-using Orleans.Coord.Tcp;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.SiloHost;
 
@@ -10,8 +7,6 @@ namespace Orleans.Coord.SiloHost;
 /// </summary>
 internal static class KeyCommand
 {
-    private const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-
     private static readonly Argument<string> _file = new("FILE")
     {
         Description = "A new file that only its owner can read",
@@ -26,28 +21,11 @@ internal static class KeyCommand
             + "(Coord:EnsembleKeyFile)") { make };
     }
 
-    /// <summary>Writes a new key into a new file that only its owner may read.</summary>
-    /// <exception cref="IOException">The file exists already, or cannot be created.</exception>
-    /// <exception cref="UnauthorizedAccessException">The folder may not be written.</exception>
-    public static void Write(string file)
-    {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = OwnerOnly;
-        }
-
-        using var stream = new FileStream(file, options);
-        stream.Write(Encoding.ASCII.GetBytes(EnsembleKey.NewText() + "\n"));
-        DurableFile.Sync(stream);
-        DurableFile.SyncName(file);
-    }
-
     private static int Run(string file)
     {
         try
         {
-            Write(file);
+            OwnKey.Write(file);
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {

@@ -1,5 +1,7 @@
 using System.Globalization;
+using System.Numerics;
 using System.Text;
+using static Orleans.Coord.Server.WaysToRun;
 
 namespace Orleans.Coord.SiloHost;
 
@@ -13,8 +15,8 @@ internal static class SettingsPage
         overrides the file, and an option (`--set Coord:ClientPort=2182`) overrides both. `--port`, `--data`,
         `--address` and `--host` are short for `ClientPort`, `DataDirectory`, `ClientAddress` and `Host`.
 
-        A silo does not start if a setting is unknown, out of range, or not for the chosen host. It says which setting
-        is wrong, and what to write instead.
+        A silo does not start if a setting is unknown, out of range, or without effect in its
+        [way to run](MODES.md). It says which setting is wrong, and what to write instead.
 
         Some defaults are lower in a [silo with little memory](LIMITS.md#silos-with-little-memory).
 
@@ -114,7 +116,8 @@ internal static class SettingsPage
             meaning += $" ZooKeeper: `{name}`.";
         }
 
-        string orCluster = setting.Path == nameof(CoordSettings.EnsembleName) ? ", or with `Cluster`" : "";
-        return declared.Host is { } host ? meaning + $" Only with `--host {host}`{orCluster}." : meaning;
+        return declared.Ways == Ways.All ? meaning
+            : BitOperations.PopCount((uint)declared.Ways) <= 3 ? $"{meaning} Only with {NamesOf(declared.Ways)}."
+            : $"{meaning} Not with {NamesOf(Ways.All & ~declared.Ways)}.";
     }
 }

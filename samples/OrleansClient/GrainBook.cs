@@ -1,7 +1,5 @@
 using System.Text;
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Orleans.Configuration;
 using Orleans.Coord;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains;
@@ -12,10 +10,7 @@ internal static class GrainBook
 {
     public static IHost Connect(HostApplicationBuilder builder)
     {
-        builder.UseOrleansClient(client => client
-            .Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = "coord")
-            .UseFileClustering("data/cluster"));
-        builder.Services.AddCoordGrainClient();
+        builder.UseOrleansClient(client => client.UseCoordCluster("localhost", "data/ensemble.key"));
         return builder.Build();
     }
 

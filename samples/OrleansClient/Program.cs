@@ -2,39 +2,35 @@
 // to the gateway for ZooKeeper's clients. In three shells:
 //
 //     ./coord up --nodes 3
-//     dotnet run --project samples/OrleansClient -- FOLDER ann
-//     dotnet run --project samples/OrleansClient -- FOLDER bob
+//     dotnet run --project samples/OrleansClient -- localhost:2888,localhost:2889,localhost:2890 data/ensemble.key ann
+//     dotnet run --project samples/OrleansClient -- localhost:2888,localhost:2889,localhost:2890 data/ensemble.key bob
 //
-// FOLDER is where the silos of this machine find each other: data/cluster here, else the setting ClusterDirectory. The
-// two take turns at a lock. Change the znode /samples/orleans/greeting with any client: both print it. Kill a silo:
+// The first two arguments are the members and their key, which the silos log at their start (event 416). Ann
+// and Bob take turns at a lock. Change the znode /samples/orleans/greeting with any client: both print it. Kill a silo:
 // both go on. Ctrl-C stops.
 using System.Globalization;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 using Orleans.Coord;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Recipes;
 
-if (args.Length is < 2 or > 3)
+if (args.Length is < 3 or > 4)
 {
-    Console.Error.WriteLine("usage: OrleansClient FOLDER NAME [MILLISECONDS]");
+    Console.Error.WriteLine("usage: OrleansClient MEMBERS KEYFILE NAME [MILLISECONDS]");
     return 2;
 }
 
-string folder = args[0];
-string name = args[1];
-var work = TimeSpan.FromMilliseconds(args.Length > 2 ? int.Parse(args[2], CultureInfo.InvariantCulture) : 500);
+string name = args[2];
+var work = TimeSpan.FromMilliseconds(args.Length > 3 ? int.Parse(args[3], CultureInfo.InvariantCulture) : 500);
 
 HostApplicationBuilder builder = Host.CreateApplicationBuilder();
 builder.Logging.SetMinimumLevel(LogLevel.Warning);
-builder.UseOrleansClient(client => client
-    .Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = "coord")
-    .UseFileClustering(folder));
 builder.Services.AddCoordGrainClient(options => options.SessionTimeout = TimeSpan.FromSeconds(10));
+builder.UseOrleansClient(client => client.UseCoordCluster(members: args[0], keyFile: args[1]));
 using IHost host = builder.Build();
 await host.StartAsync();
 var grains = host.Services.GetRequiredService<IGrainFactory>();

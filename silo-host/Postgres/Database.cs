@@ -4,7 +4,7 @@ using Npgsql;
 namespace Orleans.Coord.SiloHost.Postgres;
 
 /// <summary>
-/// The PostgreSQL database where silos of several machines find each other, and where replicas may keep their data.
+/// The PostgreSQL database that keeps the log, and where the silos find each other.
 /// </summary>
 internal static class Database
 {
@@ -32,8 +32,6 @@ internal static class Database
 
     // Without this right, old blocks would fill the database, and nobody would notice.
     private const string EmptyDelete = "DELETE FROM coord_record WHERE false";
-
-    private const string HasRecords = "SELECT EXISTS (SELECT FROM coord_record WHERE service_id = $1 AND key LIKE $2)";
 
     private const string Forgetful =
         "SELECT min(name) FROM pg_settings WHERE name IN ('fsync', 'synchronous_commit') AND setting = 'off'";
@@ -119,11 +117,9 @@ internal static class Database
         }
     }
 
-    /// <summary>Throws unless the database exists, has been initialized, and accepts writes.</summary>
-    /// <param name="connectionString">The database.</param>
-    /// <param name="hasReplicas">Whether the replicas are in it. It must then keep what it confirms.</param>
+    /// <summary>Throws unless the database exists, has been initialized, and keeps what it confirms.</summary>
     /// <exception cref="StartupException">The message says what is missing, and what to do.</exception>
-    public static async Task CheckAsync(string connectionString, bool hasReplicas)
+    public static async Task CheckAsync(string connectionString, string clusterId)
     {
         try
         {
@@ -136,10 +132,8 @@ internal static class Database
 
             await using NpgsqlCommand write = source.CreateCommand(EmptyWrite);
             await write.ExecuteNonQueryAsync();
-            if (hasReplicas)
-            {
-                await CheckForReplicasAsync(source);
-            }
+            await CheckForReplicasAsync(source);
+            await ReplicaRows.RefuseAsync(source, clusterId);
         }
         catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.UndefinedTable)
         {
@@ -152,28 +146,6 @@ internal static class Database
         catch (DbException e)
         {
             throw Cannot(e);
-        }
-    }
-
-    /// <summary>Whether the database has this silo's replica.</summary>
-    /// <exception cref="StartupException">The database cannot be reached or used.</exception>
-    public static async Task<bool> HasReplicaAsync(CoordSettings settings)
-    {
-        try
-        {
-            await using NpgsqlDataSource source = NpgsqlDataSource.Create(settings.Database);
-            await using NpgsqlCommand command = source.CreateCommand(HasRecords);
-            command.Parameters.AddWithValue(settings.ClusterId);
-            command.Parameters.AddWithValue($"{settings.Replica}/%");
-            return await command.ExecuteScalarAsync() is true;
-        }
-        catch (PostgresException e) when (e.SqlState == PostgresErrorCodes.UndefinedTable)
-        {
-            return false;
-        }
-        catch (Exception e) when (e is ArgumentException or DbException)
-        {
-            throw e is ArgumentException malformed ? Malformed(malformed) : Cannot(e);
         }
     }
 
@@ -202,8 +174,8 @@ internal static class Database
         if (await forgetful.ExecuteScalarAsync() is string setting)
         {
             throw new StartupException(
-                $"The database of Coord:Database has {setting} = off. If it crashes, all replicas lose acknowledged "
-                + $"writes together. Set {setting} = on, or use Coord:Storage=Disk.");
+                $"The database of Coord:Database has {setting} = off. If it crashes, the log loses acknowledged "
+                + $"writes. Set {setting} = on, or use members with disks.");
         }
     }
 

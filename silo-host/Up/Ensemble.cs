@@ -22,32 +22,22 @@ internal sealed class Ensemble
     private readonly string _data;
     private readonly string[] _options;
     private readonly KeyValuePair<string, string?>[] _settings;
-    private readonly string[] _group;
+    private readonly string[] _members;
     private readonly TaskCompletionSource[] _ready;
     private readonly string?[] _errors;
 
     private Ensemble(
-        string host, int count, CoordSettings settings, string data, string[] options,
-        KeyValuePair<string, string?>[] given)
+        int count, CoordSettings settings, string data, string[] options, KeyValuePair<string, string?>[] given)
     {
-        int firstPort = settings.ClientPort;
         _checked = settings;
         _settings = given;
         _count = count;
-        _firstPort = firstPort;
+        _firstPort = settings.ClientPort;
         _data = data;
         _options = options;
-        _group = host == Hosts.Orleans
-            ? [
-                "Coord:Host=" + host,
-                "Coord:Voters=" + string.Join(',', Enumerable.Range(1, count)),
-                "Coord:ClusterDirectory=" + Path.Combine(data, "cluster"),
-            ]
-            : [
-                "Coord:Host=" + host,
-                "Coord:Members=" + string.Join(',', PeerPorts(count, data).Select((port, i) => string.Create(
-                    CultureInfo.InvariantCulture, $"{i + 1}=127.0.0.1:{port};127.0.0.1:{firstPort + i}"))),
-            ];
+        // Silos whose log is in a store find each other there.
+        _members = settings.IsInStore ? []
+            : [.. PeerPorts(settings, count, data).Select(static port => ClusterEntry.Format("127.0.0.1", port))];
         _errors = new string?[count];
         _ready = [.. Enumerable.Range(0, count).Select(
             _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously))];
@@ -96,20 +86,16 @@ internal sealed class Ensemble
         }
 
         RefuseOtherCount(data, count);
-        string host = Hosts.Choose(settings);
+        string host = settings.Host.Length > 0 ? settings.Host : Hosts.Orleans;
         Terminal.Print($"coord: {count} silos of one ensemble, {host} host; data in {data}/1 to {data}/{count}");
-        var ensemble = new Ensemble(host, count, settings, data, [.. options, .. KeyOptions(settings, data)], given);
+        var ensemble = new Ensemble(count, settings, data, [.. options, .. KeyOptions(settings, data)], given);
         return await ensemble.RunAsync(cancelled);
     }
 
     // Each member is told its id and the other members, so the operator's own settings for that would be lost.
     private static void RefuseOwnGroup(CoordSettings settings)
     {
-        string[] own =
-        [
-            nameof(CoordSettings.ReplicaId), nameof(CoordSettings.Members), nameof(CoordSettings.Voters),
-            nameof(CoordSettings.ClusterDirectory), nameof(CoordSettings.Join),
-        ];
+        string[] own = [nameof(CoordSettings.ReplicaId), nameof(CoordSettings.Members), nameof(CoordSettings.Join)];
         if (Setting.All.FirstOrDefault(s => own.Contains(s.Path) && s.IsChanged(settings)) is { } chosen)
         {
             throw new StartupException(
@@ -227,7 +213,13 @@ internal sealed class Ensemble
     {
         string port = (_firstPort + id - 1).ToString(CultureInfo.InvariantCulture);
         string number = id.ToString(CultureInfo.InvariantCulture);
-        IEnumerable<string> settings = _group.Concat(PortsOf(_checked, id)).Prepend("Coord:ReplicaId=" + number);
+        string[] group = _members.Length == 0 ? []
+            : ["Coord:Cluster=" + string.Join(',', _members), "Coord:MemberAddress=" + _members[id - 1]];
+        string[] settings =
+        [
+            .. group, .. PortsOf(_checked, id), "Coord:ClientAddress=" + _checked.ClientAddress,
+            "Coord:Host=" + _checked.Host,
+        ];
         string[] arguments =
         [
             .. Program(), "up", "--port", port, "--data", Path.Combine(_data, number), .. _options,
@@ -310,37 +302,27 @@ internal sealed class Ensemble
     private static extern int SendSignal(int process, int signal);
 
     // The members authenticate each other with a key that is created here, unless the settings say otherwise.
-    private static string[] KeyOptions(CoordSettings settings, string data)
-    {
-        if (PeerSecurity.IsChosen(settings))
-        {
-            return [];
-        }
+    private static string[] KeyOptions(CoordSettings settings, string data) =>
+        PeerSecurity.IsChosen(settings) ? [] : ["--key", OwnKey.In(data)];
 
-        string file = Path.Combine(data, "ensemble.key");
-        if (!File.Exists(file))
-        {
-            Directory.CreateDirectory(data);
-            KeyCommand.Write(file);
-        }
-
-        return ["--set", "Coord:EnsembleKeyFile=" + file];
-    }
-
-    // The ports of the last run, if they are still free, because the ensemble's configuration has them.
-    private static int[] PeerPorts(int count, string data)
+    // The ports of the last run, if they are still free, because Orleans clients and the configuration have them.
+    private static int[] PeerPorts(CoordSettings settings, int count, string data)
     {
         string file = Path.Combine(data, "peer-ports");
         int[] ports = File.Exists(file)
             ? [.. File.ReadLines(file).Select(line => int.TryParse(line, out int port) ? port : 0)]
             : [];
-        if (ports.Length != count || !Array.TrueForAll(ports, port => FreePorts.IsFree(port)))
+        if (settings.LinkPort != 0)
         {
-            ports = [.. FreePorts.Find(count)];
-            Directory.CreateDirectory(data);
-            File.WriteAllLines(file, ports.Select(port => port.ToString(CultureInfo.InvariantCulture)));
+            ports = [.. Enumerable.Range(settings.LinkPort, count)];
+        }
+        else if (ports.Length != count || !Array.TrueForAll(ports, port => FreePorts.IsFree(port)))
+        {
+            ports = [.. Enumerable.Range(ClusterList.DefaultPort, count).Select(FreePorts.Prefer)];
         }
 
+        Directory.CreateDirectory(data);
+        File.WriteAllLines(file, ports.Select(port => port.ToString(CultureInfo.InvariantCulture)));
         return ports;
     }
 }

@@ -39,7 +39,7 @@ internal static class SiloRunner
                 await SiloComposition.OpenAsync(description, loggers, cancelled: cancelled);
             _ = silo.Failure.ContinueWith(
                 _ => lastResort.Change(Program.StopTime, Timeout.InfiniteTimeSpan), TaskScheduler.Default);
-            await using OtlpExport? export = await OtlpExport.StartAsync(collector, silo.Root.Gateway);
+            await using OtlpExport? export = await OtlpExport.StartAsync(collector, silo.Gateway);
             await using var manager = new ServiceManager();
             return ReportEnd(await ServeAsync(silo, manager, log, cancelled), log);
         }
@@ -55,25 +55,33 @@ internal static class SiloRunner
         SiloComposition silo, ServiceManager manager, ILogger log, CancellationToken cancelled)
     {
         CoordSettings settings = silo.Description.Settings;
-        (long zxid, int znodes) = await silo.ServeAsync(cancelled);
-        int port = silo.Root.ClientEndPoint.Port;
+        if (await silo.ServeAsync(cancelled) is var (zxid, znodes))
+        {
+            SiloLog.Serves(log, znodes, zxid, silo.Gateway!.EndPoint);
+        }
+
+        int port = silo.Gateway!.EndPoint.Port;
         string address = ListenAddress.ForClients(settings, port);
-        SiloLog.Serves(log, znodes, zxid, silo.Root.ClientEndPoint);
         if (!ServiceManager.IsService)
         {
             LogHowToConnect(settings, log, port, address);
         }
 
+        if (silo.Description.HasTableInTree && PeerSecurity.IsLoopback(settings.SiloAddress)
+            && settings.EnsembleKeyFile.Length > 0)
+        {
+            SiloLog.HowToConnectOrleans(log, settings.Cluster, settings.EnsembleKeyFile);
+        }
+
         LogAdminAddress(settings, log);
         Task<Exception?> end = WaitAsync(silo, cancelled);
-        // A rolling restart goes on after this report, so it waits for the namespaces as the readiness probe does. Not
-        // with a database: Orleans waits for that, and it may itself wait for this service.
-        if (manager.AwaitsReport && silo.Description.OrleansNeedsTree && silo.Root.Replica.Grid is { } grid)
+        // A rolling restart goes on after this report, so it waits for the namespaces as the readiness probe does.
+        if (manager.AwaitsReport && silo.Replica?.Replica.Grid is { } grid)
         {
             await Task.WhenAny(grid.AwaitStartedAsync(cancelled), end);
         }
 
-        manager.Ready(silo.Root.IsMemberAsync);
+        manager.Ready(() => silo.Replica?.IsMemberAsync() ?? Task.CompletedTask);
         if (!silo.Started.IsCompleted)
         {
             SiloLog.NotJoined(log);

@@ -58,8 +58,8 @@ internal static class UpCommand
     private static readonly Option<string?> Host = new("--host")
     {
         HelpName = "orleans|standalone",
-        Description = "What connects the silos: orleans or standalone (Coord:Host, default orleans without "
-            + "Coord:Members)",
+        Description = "standalone leaves Orleans out, and with it grains and namespaces (Coord:Host, default orleans "
+            + "without Coord:Members)",
     };
 
     private static readonly Option<int?> Nodes = new("--nodes")
@@ -97,7 +97,7 @@ internal static class UpCommand
         }
 
         // A turn may wait for the database. On a polling thread, it would keep the database's answer from being read.
-        if (!settings.IsInGrainStorage)
+        if (!settings.IsInStore)
         {
             AnswerOnPollingThread();
         }
@@ -139,18 +139,13 @@ internal static class UpCommand
     private static void AnswerOnPollingThread() =>
         Program.SetDefault("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
-    // Port, data and identity are each member's own. Everything else is passed on unchanged.
+    // Ports, addresses and data are each member's own. Everything else is passed on unchanged.
     private static string[] ForEveryMember(ParseResult parsed)
     {
         List<string> options = [];
         if (parsed.GetValue(Config) is { } config)
         {
             options.AddRange(["--config", config]);
-        }
-
-        if (parsed.GetValue(Address) is { } address)
-        {
-            options.AddRange(["--address", address]);
         }
 
         if (parsed.GetValue(Key) is { } key)

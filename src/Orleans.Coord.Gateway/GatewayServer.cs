@@ -92,8 +92,11 @@ public sealed partial class GatewayServer : IAsyncDisposable
         {
             var wire = new AdminWire(options, _context.Log, counters, why => GatewayLog.OldCertificates(_logger, why));
             var access = new AdminAccess(authority, options.AdminHosts, options.AdminLogin);
-            _routes = _makeRoutes(new AdminFront(wire, access, options.Dashboard));
-            _admin = new AdminServer(admin, wire, _routes, loggers);
+            var front = new AdminFront(wire, access, options.Dashboard);
+            _routes = _makeRoutes(front);
+            RequestDelegate own = _routes.AnswerAsync;
+            _admin = new AdminServer(
+                admin, wire, report is IMovingReplica moving ? Follow(moving, front, own) : own, loggers);
         }
 
         _handler = new ClientConnectionHandler(_context, () => Namespaces());
@@ -124,8 +127,8 @@ public sealed partial class GatewayServer : IAsyncDisposable
     public int Connections => _context.Connections.Count;
 
     /// <summary>Reads the figures of <c>/metrics</c> for exporters, without the histograms.</summary>
-    public async Task<IReadOnlyList<Figure>> ReadFiguresAsync() =>
-        (await SiloReading.TakeAsync(Reports, ReportParts.Quotas)).Exported;
+    public async Task<IReadOnlyList<Figure>> ReadFiguresAsync() => (await SiloReading.TakeAsync(
+        (Reports.Replica as IMovingReplica)?.Here?.Reports ?? Reports, ReportParts.Quotas)).Exported;
 
     /// <summary>
     /// Starts the admin server, if there is one. It answers before clients are accepted, so that probes can tell a silo
@@ -247,6 +250,12 @@ public sealed partial class GatewayServer : IAsyncDisposable
             return _routes is { } routes ? routes.AnswerAsync : null;
         }
     }
+
+    // Without the replica, commands and the dashboard would show an empty tree.
+    private static RequestDelegate Follow(IMovingReplica replica, AdminFront front, RequestDelegate own) => context =>
+        replica.Here?.AdminBehind(front) is { } ofReplica ? ofReplica(context)
+        : context.Request.Path.Value is "/livez" or "/readyz" or "/healthz" or "/metrics" ? own(context)
+        : context.WriteTextAsync(replica.Elsewhere + "\n", StatusCodes.Status503ServiceUnavailable);
 
     private void BeginSweeping()
     {

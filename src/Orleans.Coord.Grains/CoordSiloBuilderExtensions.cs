@@ -14,21 +14,8 @@ namespace Orleans.Coord.Grains;
 /// <summary>Adds the grains of Orleans.Coord to an Orleans silo.</summary>
 public static class CoordSiloBuilderExtensions
 {
-    /// <summary>
-    /// Adds the grains of the replicas that this silo runs, and names the silo after its own replica.
-    /// </summary>
-    /// <param name="silo">The silo under construction.</param>
-    /// <param name="replicas">The replicas. The host adds them.</param>
-    /// <param name="homes">Where a replica may run while its own silo is gone.</param>
-    public static ISiloBuilder AddCoordGrains(
-        this ISiloBuilder silo, LocalReplicas replicas, ReplicaHomes homes = ReplicaHomes.OwnSilo)
-    {
-        ArgumentNullException.ThrowIfNull(replicas);
-        return silo.AddGrainsOnly(replicas, homes).NameAfter(replicas);
-    }
-
-    /// <summary>Adds the grains, and leaves the silo's name alone.</summary>
-    internal static ISiloBuilder AddGrainsOnly(this ISiloBuilder silo, LocalReplicas replicas, ReplicaHomes homes)
+    /// <summary>Adds the grains of the replicas that this silo runs. The host adds those replicas.</summary>
+    public static ISiloBuilder AddCoordGrains(this ISiloBuilder silo, LocalReplicas replicas)
     {
         silo.AddPlacementDirector<PinnedPlacement, PinnedPlacementDirector>();
         silo.AddPlacementDirector<AddressedPlacement, AddressedPlacementDirector>();
@@ -43,7 +30,7 @@ public static class CoordSiloBuilderExtensions
             return replicas;
         });
         silo.Services.AddSingleton(services => new ReplicaSilos(
-            services.GetRequiredService<IClusterMembershipService>(), homes) { Own = replicas });
+            services.GetRequiredService<IClusterMembershipService>(), replicas));
         silo.Services.AddSingleton<CallerSessions>();
         silo.AddIncomingGrainCallFilter<CallGuard>();
         // First, so that it comes before the filter that makes spans.
@@ -60,36 +47,24 @@ public static class CoordSiloBuilderExtensions
         return silo;
     }
 
-    /// <summary>
-    /// Names the silo after its own replica, except beside <c>UseKubernetesHosting</c>, which declares a silo dead
-    /// unless it has its pod's name.
-    /// </summary>
+    /// <summary>Names the silo after its own replica, so that other silos need not ask for its id.</summary>
     internal static ISiloBuilder NameAfter(this ISiloBuilder silo, LocalReplicas replicas)
     {
-        silo.Services.PostConfigure<SiloOptions>(options =>
-        {
-            replicas.KeepsSiloName = silo.Services.Any(static service => !service.IsKeyedService
-                && service.ImplementationType?.Namespace == "Orleans.Hosting.Kubernetes");
-            if (!replicas.KeepsSiloName)
-            {
-                options.SiloName = ReplicaSilos.NameOf(replicas.OwnId, replicas.LinkPort);
-            }
-        });
+        replicas.NamesSilo = true;
+        silo.Services.PostConfigure<SiloOptions>(options => options.SiloName = ReplicaSilos.NameOf(replicas.OwnId));
         return silo;
     }
 
     /// <summary>
     /// Declares a silo dead once it has not answered for about eight seconds. It does not do so sooner, because a busy
     /// machine can stall for seconds, and an evicted silo has to start again. Nothing waits for this: the consensus
-    /// group elects another leader by itself within a second. Only replicas that may run on any silo do wait, so with
-    /// them it takes about five seconds.
+    /// group elects another leader by itself within a second.
     /// </summary>
-    public static ISiloBuilder UseCoordMembershipTimings(
-        this ISiloBuilder silo, ReplicaHomes homes = ReplicaHomes.OwnSilo)
+    public static ISiloBuilder UseCoordMembershipTimings(this ISiloBuilder silo)
     {
         silo.Configure<ClusterMembershipOptions>(options =>
         {
-            MembershipTimings.Set(options, MembershipTimings.ProbeOf(homes));
+            MembershipTimings.Set(options);
             options.MaxProbeTimeout = options.ProbeTimeout;
             options.DeathVoteExpirationTimeout = TimeSpan.FromSeconds(30);
         });

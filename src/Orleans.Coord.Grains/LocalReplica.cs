@@ -11,23 +11,6 @@ namespace Orleans.Coord.Grains;
 public sealed record LocalReplica(
     ReplicaId Id, ICoordFrontend Frontend, IPeerObserver Peers, Func<ReplicaId, PeerIdentity, bool> Admit)
 {
-    /// <summary>
-    /// What <see cref="IReplicaGrain.DescribeAsync"/> says about it. Empty if this silo runs it for another one.
-    /// </summary>
-    public Func<string> Describe { get; init; } = () => "";
-
-    /// <summary>Its <see cref="Links.GrainPeerTransport.Founders"/>.</summary>
-    public string Founders { get; init; } = "";
-
-    /// <summary>
-    /// The first voters according to the settings. A replica that joined later refuses any other member that claims to
-    /// be one. If it is empty, any member may claim that.
-    /// </summary>
-    public IReadOnlyList<ReplicaId> ExpectedFounders { get; init; } = [];
-
-    /// <summary>Whether it has admitted a member before. Only then may that member name other founders.</summary>
-    public Func<ReplicaId, bool> HasMet { get; init; } = static _ => false;
-
     /// <summary>Whether <see cref="Admit"/> has welcomed this run of a member's data. It never waits.</summary>
     internal Func<ReplicaId, ulong, bool> HasAdmitted { get; init; } = static (_, _) => false;
 

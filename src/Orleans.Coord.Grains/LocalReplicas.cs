@@ -5,27 +5,23 @@ using Orleans.Coord.Replication;
 namespace Orleans.Coord.Grains;
 
 /// <summary>
-/// The replicas that this silo runs. Its own replica serves its clients. Where replicas need no disk, it may also run
-/// those of silos that are gone. A host adds a replica once it owns the replica's storage; a message that activates a
-/// grain never makes one.
+/// The replica that serves this silo's grains. A host adds it once it owns the replica's storage. A message that
+/// activates a grain never makes one.
 /// </summary>
 public sealed class LocalReplicas
 {
-    private const int CalledMs = 60_000;
-
     private readonly ConcurrentDictionary<ReplicaId, LocalReplica> _replicas = new();
-    private readonly ConcurrentDictionary<ReplicaId, long> _calledAt = new();
     private readonly ClientBudgets _budgets;
 
     /// <summary>Makes an empty list.</summary>
-    /// <param name="own">The member that this silo is named after.</param>
+    /// <param name="own">This silo's member of the root group.</param>
     public LocalReplicas(ReplicaId own)
     {
         OwnId = own;
         MaxUnreadBytes = 512L << 20;
     }
 
-    /// <summary>The member that this silo is named after.</summary>
+    /// <summary>This silo's member of the root group.</summary>
     public ReplicaId OwnId { get; internal set; }
 
     /// <summary>What the limits have refused Orleans clients.</summary>
@@ -61,23 +57,13 @@ public sealed class LocalReplicas
 
     internal GrainPlaces Znodes { get; private init; }
 
-    /// <summary>
-    /// The port where the silo's own replica listens for the others. They find it in the silo's name. 0 if replicas
-    /// reach each other through their grains.
-    /// </summary>
-    public int LinkPort { get; set; }
-
-    /// <summary>Whether the silo's name is the application's, and says nothing about replicas.</summary>
-    internal bool KeepsSiloName { get; set; }
+    /// <summary>Whether the silo is named after its replica. An application's names say nothing about ids.</summary>
+    internal bool NamesSilo { get; set; }
 
     /// <summary>The silo's own replica.</summary>
     /// <exception cref="ReplicaRefusedException">It has not started yet.</exception>
     public LocalReplica Own => FindMember?.Invoke() ?? Find(OwnId)
         ?? throw new ReplicaRefusedException($"Replica {OwnId} of this silo has not started yet. Try again.");
-
-    /// <summary>The replicas that other members have called at this silo within the last minute.</summary>
-    public IEnumerable<ReplicaId> Called =>
-        _calledAt.Where(static call => Environment.TickCount64 - call.Value < CalledMs).Select(static call => call.Key);
 
     /// <summary>A replica that runs here, or null.</summary>
     public LocalReplica? Find(ReplicaId id) => _replicas.GetValueOrDefault(id);
@@ -89,13 +75,7 @@ public sealed class LocalReplicas
         _replicas[replica.Id] = replica;
     }
 
-    /// <summary>Removes a replica that no longer runs here.</summary>
-    public void Remove(ReplicaId id) => _replicas.TryRemove(id, out _);
-
     /// <summary>The budgets that grain callers share with a replica's other clients.</summary>
     internal ClientBudgets BudgetsOf(LocalReplica replica) =>
         (replica.Frontend as IBudgetedFrontend)?.Budgets ?? _budgets;
-
-    /// <summary>Another member has sent a message to a replica that is not this silo's own.</summary>
-    internal void NoteCalled(ReplicaId id) => _calledAt[id] = Environment.TickCount64;
 }

@@ -1,16 +1,15 @@
 using Orleans.Configuration;
-using Orleans.Coord.Grains.Placement;
 
 namespace Orleans.Coord.Grains;
 
 /// <summary>The values of <see cref="CoordSiloBuilderExtensions.UseCoordMembershipTimings"/>.</summary>
 internal static class MembershipTimings
 {
-    public static TimeSpan ProbeOf(ReplicaHomes homes) => TimeSpan.FromSeconds(homes == ReplicaHomes.OwnSilo ? 2 : 1.5);
+    public static TimeSpan Probe { get; } = TimeSpan.FromSeconds(2);
 
-    public static void Set(ClusterMembershipOptions options, TimeSpan probe)
+    public static void Set(ClusterMembershipOptions options)
     {
-        options.ProbeTimeout = probe;
+        options.ProbeTimeout = Probe;
         options.NumMissedProbesLimit = 3;
         options.NumVotesForDeathDeclaration = 2;
         options.TableRefreshTimeout = TimeSpan.FromSeconds(5);

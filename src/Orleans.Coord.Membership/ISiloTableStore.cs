@@ -9,12 +9,6 @@ internal interface ISiloTableStore
     /// <summary>Reads the table. Returns an empty one if there is none yet.</summary>
     Task<SiloTable> ReadAsync();
 
-    /// <summary>
-    /// Reads the table for a silo that may change it next. The store may let other silos wait for a moment, so that
-    /// the change succeeds.
-    /// </summary>
-    Task<SiloTable> ReadToChangeAsync() => ReadAsync();
-
     /// <summary>Changes the newest table in one atomic step.</summary>
     /// <param name="change">Returns whether it changed anything. May be called again with a newer table.</param>
     /// <returns>What <paramref name="change"/> returned last.</returns>
@@ -26,9 +20,4 @@ internal interface ISiloTableStore
 
     /// <summary>Adds the heartbeats that are kept outside the table to its rows.</summary>
     Task ReadHeartbeatsAsync(SiloTable table) => Task.CompletedTask;
-
-    /// <summary>Shows that a silo of this process runs, if the store can.</summary>
-    void ShowAlive(string silo)
-    {
-    }
 }

@@ -11,10 +11,6 @@ namespace Orleans.Coord.Grains.Clustering;
 internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDetails? self = null)
     : MembershipTableBase
 {
-    // If another silo changes the table between this silo's reading and writing, Orleans tries again after two to four
-    // seconds. Silos that start together would wait for that, so they read and write one after the other.
-    private bool _hasJoined;
-
     public override async Task InitializeMembershipTable(bool tryInitTableVersion)
     {
         await store.InitializeAsync();
@@ -36,7 +32,7 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
 
     public override async Task<MembershipTableData> ReadAll()
     {
-        SiloTable table = await (_hasJoined ? store.ReadAsync() : store.ReadToChangeAsync());
+        SiloTable table = await store.ReadAsync();
         await store.ReadHeartbeatsAsync(table);
         return new MembershipTableData([.. table.Silos.Select(ToEntry)], VersionOf(table));
     }
@@ -48,8 +44,6 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
             return false;
         }
 
-        // A silo inserts only its own row.
-        store.ShowAlive(entry.SiloAddress.ToParsableString());
         table.TrimDefunctRows(entry.StartTime);
         table.Version++;
         table.Silos.Add(ToRow(entry, table.Version));
@@ -66,7 +60,6 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
 
             table.Version++;
             table.Silos[table.Silos.IndexOf(row)] = ToRow(entry, table.Version);
-            _hasJoined |= entry.Status == SiloStatus.Active;
             return true;
         });
 

@@ -21,6 +21,9 @@ internal static class FreePorts
     /// <summary>Finds a port, as <see cref="Find(int)"/> does.</summary>
     public static int Find() => Find(1)[0];
 
+    /// <summary>A usual port, if it is free and no other process that asks here has got it; otherwise any.</summary>
+    public static int Prefer(int port) => IsFree(port) && TryReserve(port) ? port : Find();
+
     /// <summary>
     /// Finds this many different ports, just below those that the kernel gives to outgoing connections. A connection
     /// could take one of those at any moment, between this check and its use. On Linux no other process that asks here

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Server;
 using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Composition;
@@ -53,7 +53,8 @@ public static class CoordClusterExtensions
     /// <remarks>
     /// The cluster id and the service id are <c>coord</c>, Orleans' address follows from the members, and a silo is
     /// declared dead after about eight seconds. Whatever the application configures itself stays, also its own grain
-    /// storage, reminders and grain directory.
+    /// storage, reminders and grain directory. <see cref="CoordClusterOptions.KeepClustering"/> leaves the membership
+    /// to the application too.
     /// </remarks>
     /// <param name="silo">The silo under construction.</param>
     /// <param name="configure">Sets the members, the key and, on a member, the data directory.</param>
@@ -64,13 +65,19 @@ public static class CoordClusterExtensions
         WithOptions(silo.Services, configure, (options, given) =>
         {
             (CoordSettings settings, RootGroupClustering clustering) = options.Folder is null
-                ? AddFurtherSilo(silo, given)
+                ? AddFurtherSilo(silo, options, given)
                 : AddMember(silo, options, given);
             clustering.AddProviders(silo, options.Providers);
+            silo.Services.AddCoordGrainClient();
+            if (options.KeepClustering)
+            {
+                return;
+            }
+
             StartStep.Add(
                 silo, ServiceLifecycleStage.First, static (all, _) => TestClusterMark.RefuseUnmarkedAsync(all));
             StopWithoutQuorum.AddTo(silo);
-            AddDefaults(silo.Services, settings);
+            AddIds(silo.Services, settings);
             OrleansDefaults.AddMembershipTimings(silo.Services);
             OrleansDefaults.AddKeepAlive(silo.Services);
             OrleansDefaults.AddEndpoints(silo.Services, settings);
@@ -88,7 +95,7 @@ public static class CoordClusterExtensions
         client.UseCoordCluster(options => (options.Members, options.KeyFile) = (members, keyFile));
 
     /// <summary>
-    /// Connects an Orleans client to a cluster of <c>UseCoordCluster</c> or <c>coord up --cluster</c>, and adds a
+    /// Connects an Orleans client to a cluster of <c>UseCoordCluster</c> or <c>coord up</c>, and adds a
     /// <see cref="Coord.Client.CoordDataSource"/> for the recipes.
     /// </summary>
     /// <param name="client">The Orleans client under construction.</param>
@@ -97,10 +104,16 @@ public static class CoordClusterExtensions
     public static IClientBuilder UseCoordCluster(this IClientBuilder client, Action<CoordClusterOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(client);
-        WithOptions(client.Services, configure, (_, settings) =>
+        WithOptions(client.Services, configure, (options, settings) =>
         {
-            OfMembers(settings).AddGateways(client);
-            AddDefaults(client.Services, settings);
+            RootGroupClustering clustering = OfMembers(settings);
+            clustering.AddKey(client);
+            client.Services.AddCoordGrainClient();
+            if (!options.KeepClustering)
+            {
+                clustering.AddGateways(client);
+                AddIds(client.Services, settings);
+            }
         });
         return client;
     }
@@ -108,37 +121,38 @@ public static class CoordClusterExtensions
     private static (CoordSettings, RootGroupClustering) AddMember(
         ISiloBuilder silo, CoordClusterOptions options, CoordSettings given)
     {
-        var description = SiloDescription.Of(given, new SiloEnvironment
+        var environment = new SiloEnvironment
         {
             IsEmbedded = true,
             HasGateway = options.HasGateway,
             HasClientAddress = options.Settings.ContainsKey(nameof(given.ClientAddress)),
-        });
+        };
+        var description = SiloDescription.Of(given, environment, way: options.Way);
         ApplicationLifecycle.Register(silo, description);
         return (description.Settings, description.Bootstrap!.Clustering);
     }
 
-    private static (CoordSettings, RootGroupClustering) AddFurtherSilo(ISiloBuilder silo, CoordSettings given)
+    private static (CoordSettings, RootGroupClustering) AddFurtherSilo(
+        ISiloBuilder silo, CoordClusterOptions options, CoordSettings given)
     {
         CoordSettings settings = ClusterBootstrap.WithEndpoints(
             given, ClusterBootstrap.ChosenAddress(given).Host, ClusterList.Of(given).Entries, usesDefaultPorts: true);
-        silo.AddGrainsOnly(SiloOrleans.NewReplicas(settings), ReplicaHomes.OwnSilo);
+        silo.AddCoordGrains(SiloOrleans.NewReplicas(settings));
         // The znode grains need a replica, so Orleans must place them on the members.
         silo.Services.PostConfigure<GrainTypeOptions>(
             static types => types.Classes.RemoveWhere(static type => type.Assembly == typeof(LocalReplicas).Assembly));
         RootGroupClustering clustering = OfMembers(settings);
-        SiloServices.AddFurther(silo, clustering, settings);
+        SiloServices.AddCluster(
+            silo, clustering, hasTableInTree: !options.KeepClustering,
+            static services => services.GetRequiredService<ILoggerFactory>());
         return (settings, clustering);
     }
 
     private static RootGroupClustering OfMembers(CoordSettings settings) =>
         new(MemberPorts.Of(settings), ClusterList.Of(settings).Entries, prefersFirst: false);
 
-    private static void AddDefaults(IServiceCollection services, CoordSettings settings)
-    {
-        services.AddCoordGrainClient();
+    private static void AddIds(IServiceCollection services, CoordSettings settings) =>
         OrleansDefaults.Add<ClusterOptions>(services, ids => ids.ClusterId = ids.ServiceId = settings.ClusterId);
-    }
 
     private static void WithOptions(
         IServiceCollection services, Action<CoordClusterOptions> configure,

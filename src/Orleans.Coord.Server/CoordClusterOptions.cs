@@ -3,6 +3,8 @@ namespace Orleans.Coord.Server;
 /// <summary>Options of an Orleans cluster that keeps its membership and its state in its own silos.</summary>
 public sealed class CoordClusterOptions
 {
+    private CoordClusterProviders? _providers;
+
     /// <summary>
     /// The first members, the same on all silos and clients: <c>a.example,b.example,c.example</c>. An entry may name
     /// its port for members, <c>a.example:2888</c>. The order gives the members their ids, so keep it.
@@ -40,10 +42,22 @@ public sealed class CoordClusterOptions
     public int? ClientPort { get; set; }
 
     /// <summary>
-    /// Which of Orleans' providers the cluster supplies, the same on all silos. By default all. A provider that the
-    /// application adds itself wins in any case: before or after this call, in code or in its configuration.
+    /// Whether the application keeps its own clustering, such as Azure's or ADO.NET's, and with it its ids, endpoints
+    /// and timings. Set it on all silos and Orleans clients. The key still protects Orleans' two ports. A dead silo's
+    /// locks then move only after their sessions' time-outs.
     /// </summary>
-    public CoordClusterProviders Providers { get; set; } = CoordClusterProviders.All;
+    public bool KeepClustering { get; set; }
+
+    /// <summary>
+    /// Which of Orleans' providers the cluster supplies, the same on all silos. By default all, and none with
+    /// <see cref="KeepClustering"/>. A provider that the application adds itself wins in any case: before or after this
+    /// call, in code or in its configuration.
+    /// </summary>
+    public CoordClusterProviders Providers
+    {
+        get => _providers ?? (KeepClustering ? CoordClusterProviders.None : CoordClusterProviders.All);
+        set => _providers = value;
+    }
 
     /// <summary>
     /// All other settings of a member, by the names in <c>docs/SETTINGS.md</c>, for instance <c>["AdminPort"]</c>. They
@@ -54,6 +68,8 @@ public sealed class CoordClusterOptions
 
     /// <inheritdoc cref="CoordServerOptions.Folder"/>
     internal string? Folder => CoordServerOptions.FolderOf(Settings, DataDirectory);
+
+    internal Ways Way => KeepClustering ? Ways.KeepClustering : Ways.UseCoordCluster;
 
     internal bool HasGateway =>
         ClientPort is not null || CoordServerOptions.ValueOf(Settings, nameof(ClientPort)) is not null;
@@ -69,10 +85,8 @@ public sealed class CoordClusterOptions
                 + "developer's machine, call UseCoordCluster() without arguments.");
         }
 
-        CoordSiloOptions.RefuseSettingsWithoutEffect(Settings, HasGateway);
         CoordSettings settings = SettingsLoader.Bind(
         [
-            new("Host", Hosts.Orleans),
             new("Cluster", Members),
             new("Join", Join ? "true" : "false"),
             new("ReplaceLostMember", "true"),
@@ -83,7 +97,7 @@ public sealed class CoordClusterOptions
             .. CoordServerOptions.SizesOf(Folder, Settings),
             .. Settings,
         ]);
-        Hosts.Choose(settings);
+        WaysToRun.Check(Way, settings, HasGateway);
         return settings.Join && Folder is null
             ? throw new StartupException(
                 "CoordClusterOptions.Join needs a DataDirectory. A silo without one needs no Join: it is no member.")

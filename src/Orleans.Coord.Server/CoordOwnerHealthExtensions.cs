@@ -33,7 +33,7 @@ public static class CoordOwnerHealthExtensions
             if (silo is null)
             {
                 return Task.FromResult(new HealthCheckResult(
-                    failed, "This check needs a silo with AddCoord and CoordSiloOptions.GrainStorage."));
+                    failed, "This check needs a silo with AddCoord."));
             }
 
             (OwnerRoute route, string? trouble) = (silo.Route, silo.Trouble);

@@ -85,13 +85,7 @@ public sealed class CoordServerOptions
     internal SiloDescription Describe(MemoryDisk? disk)
     {
         CoordSettings settings = ToSettings();
-        if (Hosts.Choose(settings) != Hosts.Standalone)
-        {
-            throw new StartupException(
-                "CoordServer has no Orleans host. Set Members to make a group, or call AddCoord on a silo.");
-        }
-
-        if ((settings.Members.Length > 0 || settings.HasCluster) && TimeProvider != TimeProvider.System)
+        if (settings.HasList && TimeProvider != TimeProvider.System)
         {
             throw new StartupException(
                 "A member of an ensemble uses the system's clock. Do not set TimeProvider, or start a single server.");
@@ -99,16 +93,15 @@ public sealed class CoordServerOptions
 
         return SiloDescription.Of(
             settings, new SiloEnvironment { IsEmbedded = true, HasClientAddress = true, Time = TimeProvider },
-            Folder is null ? InMemory(disk ?? new MemoryDisk()) : null);
+            Folder is null ? InMemory(disk ?? new MemoryDisk()) : null, way: Ways.CoordServer);
     }
 
     internal static ReplicaStorage InMemory(MemoryDisk disk) => new(disk, "/coord");
 
-    /// <summary>The same options as checked settings of the standalone host.</summary>
+    /// <summary>The same options as checked settings.</summary>
     /// <exception cref="StartupException">A value cannot be used.</exception>
     internal CoordSettings ToSettings() => SettingsLoader.Bind(
         [
-            new("Host", Hosts.Standalone),
             new("ClientPort", Text(Port)),
             new("ClientAddress", Address),
             new("ReplicaId", Text(ReplicaId)),

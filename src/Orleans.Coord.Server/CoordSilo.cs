@@ -8,10 +8,10 @@ public sealed class CoordSilo
     internal CoordSilo(Task<IPEndPoint?> serving, Task<Exception> failure) => (Serving, Failure) = (serving, failure);
 
     /// <summary>
-    /// Completes when the replica serves, which takes a quorum of its group. The result is where ZooKeeper clients
-    /// connect; null if there is no port for them. Fails with <see cref="CoordServerException"/> if the port is not
-    /// available. With <see cref="CoordSiloOptions.GrainStorage"/>, it completes when the log's owner first answers,
-    /// and fails if the store is refused before that.
+    /// Completes when the tree is served: with <c>UseCoordCluster</c> once the group has a quorum, and with
+    /// <c>AddCoord</c> once the log's owner answers. The result is where ZooKeeper clients connect; null if there is no
+    /// port for them. Fails with <see cref="CoordServerException"/> if the port is not available, or the store is
+    /// refused.
     /// </summary>
     public Task<IPEndPoint?> Serving { get; }
 

@@ -1,27 +1,23 @@
 using Microsoft.Extensions.DependencyInjection;
-using Orleans.Coord.Client;
-using Orleans.Coord.Client.Grains;
-using Orleans.Coord.Grains;
 using Orleans.Coord.Server;
-using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Owner;
 
 namespace Orleans.Hosting;
 
-/// <summary>Puts a replica of Orleans.Coord into an application's own silo.</summary>
+/// <summary>Gives an application's silos a tree whose log is in their grain storage.</summary>
 public static class CoordSiloHostingExtensions
 {
     /// <summary>
-    /// Gives the silo a replica of the tree, the grains over it and, if you ask for it, a port for ZooKeeper clients.
-    /// Do this on all silos of the cluster. The service <see cref="CoordSilo"/> tells when the replica serves.
+    /// Gives the silo the tree, the grains over it, a <see cref="Coord.Client.CoordDataSource"/> for the recipes and,
+    /// if you ask for it, a port for ZooKeeper clients. Do this on all silos of the cluster. Their clustering, names
+    /// and timings stay. The service <see cref="CoordSilo"/> tells when the tree is served.
     /// </summary>
     /// <remarks>
     /// Protect Orleans' two ports yourself, with <c>UseTls</c> or a firewall. Anybody who can connect to them can use
     /// the znodes, and can end the process.
     /// </remarks>
     /// <param name="builder">The silo under construction.</param>
-    /// <param name="configure">Sets options; null for a replica alone, in memory, without a port.</param>
+    /// <param name="configure">Sets at least <see cref="CoordSiloOptions.GrainStorage"/>.</param>
     /// <exception cref="CoordServerException">An option cannot be used.</exception>
     public static ISiloBuilder AddCoord(this ISiloBuilder builder, Action<CoordSiloOptions>? configure = null)
     {
@@ -30,12 +26,6 @@ public static class CoordSiloHostingExtensions
         configure?.Invoke(options);
         try
         {
-            if (options.GrainStorage is { } storage)
-            {
-                OwnerLifecycle.Register(builder, storage, OwnerSettings.Of(options), options.HasGateway);
-                return builder;
-            }
-
             ApplicationLifecycle.Register(builder, options.Describe());
         }
         catch (StartupException e)
@@ -43,15 +33,7 @@ public static class CoordSiloHostingExtensions
             throw new CoordServerException(e.Message, e);
         }
 
-        // The application owns the replica, so it may change namespaces.
-        builder.Services.AddSingleton(static services => new CatalogAccess(catalog =>
-            catalog.OwnServerCallback = _ => new OwnReplicaTransport(services.GetRequiredService<LocalReplicas>())));
-        builder.Services.AddCoordNamespaces();
-        if (options.UseMembershipTimings)
-        {
-            OrleansDefaults.AddMembershipTimings(builder.Services);
-        }
-
+        builder.Services.AddCoordGrainClient();
         return builder;
     }
 }

@@ -35,12 +35,6 @@ public sealed record PeerTransportOptions
     public IReadOnlyList<ReplicaId> Founders { get; init; } = [];
 
     /// <summary>
-    /// The first voters according to the settings. A member that joined later refuses any other member that claims to
-    /// be one, unless they have met before. If it is empty, any member may claim that.
-    /// </summary>
-    public IReadOnlyList<ReplicaId> ExpectedFounders { get; init; } = [];
-
-    /// <summary>
     /// The mark of the imported or restored tree that this member began with; 0 if it began empty. Two of the
     /// <see cref="Founders"/> that began with different trees never link.
     /// </summary>
@@ -48,12 +42,6 @@ public sealed record PeerTransportOptions
 
     /// <summary>Whether this member's data directory was empty when it started this time.</summary>
     public bool IsFirstRun { get; init; }
-
-    /// <summary>
-    /// Whether the host still looks for the peers that it could not list at the start. Meanwhile, any peer can keep
-    /// this member out because its directory was empty. Later, only <see cref="Founders"/> and <see cref="Peers"/> can.
-    /// </summary>
-    public Func<bool> IsDiscovering { get; init; } = static () => false;
 
     /// <summary>Where the other members connect. Port 0 takes a free one.</summary>
     public required IPEndPoint Listen { get; init; }

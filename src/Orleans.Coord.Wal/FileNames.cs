@@ -16,7 +16,6 @@ internal static class FileNames
     internal const string Unfinished = "UNFINISHED";
     internal const string Member = "MEMBER";
     internal const string Tenure = "TENURE";
-    internal const string Links = "LINKS";
     internal const string Temporary = ".tmp";
     private const string LogPrefix = "log-";
     private const string LogSuffix = ".wal";
@@ -24,7 +23,7 @@ internal static class FileNames
     private const string SnapshotSuffix = ".snap";
 
     internal static readonly string[] Small =
-        [Lock, Manifest, Peers, Shown, Refused, Voters, Imported, Member, Tenure, Links];
+        [Lock, Manifest, Peers, Shown, Refused, Voters, Imported, Member, Tenure];
 
     internal static string Segment(long number) =>
         string.Create(CultureInfo.InvariantCulture, $"{LogPrefix}{number:D12}{LogSuffix}");

@@ -48,8 +48,8 @@ internal static class Refusal
         string directory, ReplicaId owner, string ensemble, ReplicaId member) => new(
         $"The data directory {directory} belongs to member {owner} of the ensemble '{ensemble}', but this silo is " +
         $"member {member}. Start each member with its own directory (Coord:DataDirectory), its own id " +
-        "(Coord:ReplicaId) and the settings of its group: Coord:Members on the standalone host, Coord:Voters on the " +
-        "Orleans host. Nothing is lost or changed, and no member needs to be removed.");
+        "(Coord:ReplicaId) and the settings of its group: Coord:Cluster or Coord:Members. Nothing is lost or " +
+        "changed, and no member needs to be removed.");
 
     internal static StorageException OtherEnsemble(
         string directory, ReplicaId owner, string ensemble, string asked) => new(

@@ -8,7 +8,6 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Coord.Grains.Placement;
-using Orleans.Coord.Server;
 
 namespace Application.Tests;
 
@@ -33,24 +32,20 @@ public sealed class KubernetesHostingTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task The_silos_of_AddCoord_keep_the_names_of_their_pods_and_make_one_group()
+    public async Task Silos_with_their_own_clustering_keep_the_names_of_their_pods_and_make_one_group()
     {
         int[] ports = [OwnCluster.FreePort(), OwnCluster.FreePort()];
-        var silos = new IHost[2];
-        foreach (int pod in new[] { 0, 1 })
-        {
-            silos[pod] = await _cluster.StartAsync(silo => InPod(silo, pod)
-                .UseLocalhostClustering(ports[pod], 0, new IPEndPoint(IPAddress.Loopback, ports[0]), "coord", "coord")
-                .AddCoord(coord =>
-                {
-                    coord.ReplicaId = pod + 1;
-                    coord.Voters.Add(1);
-                    coord.Voters.Add(2);
-                }));
-            Assert.Equal(_pods[pod], silos[pod].Services.GetRequiredService<ILocalSiloDetails>().Name);
-        }
-
-        await Task.WhenAll(silos.Select(static silo => silo.Services.GetRequiredService<CoordSilo>().Serving)).Soon();
+        string[] members = [.. _pods.Select(static _ => $"127.0.0.1:{OwnCluster.FreePort()}")];
+        IHost[] silos = [.. _pods.Select((name, pod) => _cluster.Build(silo => InPod(silo, pod)
+            .UseLocalhostClustering(ports[pod], 0, new IPEndPoint(IPAddress.Loopback, ports[0]), "coord", "coord")
+            .UseCoordCluster(coord =>
+            {
+                _cluster.Further(coord);
+                (coord.Members, coord.Address, coord.KeepClustering) = (string.Join(',', members), members[pod], true);
+                coord.DataDirectory = Path.Combine(_cluster.Folder, name);
+            })))];
+        await Task.WhenAll(silos.Select(static silo => silo.StartAsync())).Soon();
+        Assert.Equal(_pods, silos.Select(static silo => silo.Services.GetRequiredService<ILocalSiloDetails>().Name));
         await FindEachOtherAsync(silos);
     }
 

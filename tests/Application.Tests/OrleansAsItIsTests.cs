@@ -22,7 +22,7 @@ public sealed class OrleansAsItIsTests : IAsyncLifetime
         [
             silo => silo.UseCoordCluster(_cluster.Member),
             silo => silo.UseCoordCluster(_cluster.Further),
-            static silo => silo.UseLocalhostClustering().AddCoord(),
+            static silo => silo.UseLocalhostClustering().AddCoord(static coord => coord.GrainStorage = "coord"),
         ];
         Assert.All(ways, way =>
         {

@@ -55,14 +55,14 @@ public sealed class WrongStoreTests
     }
 
     [Theory]
-    [InlineData("DataDirectory", "data")]
-    [InlineData("voters", "1,2,3")]
+    [InlineData("DataDirectory", "folder")]
+    [InlineData("Cluster", "a,b,c")]
     [InlineData("Backup:To", "backups")]
     public async Task An_option_of_another_mode_is_refused(string name, string value)
     {
         await using var cluster = new StoreCluster(_store) { Coord = coord => coord.Settings[name] = value };
         Exception refusal = await Assert.ThrowsAsync<CoordServerException>(cluster.StartAsync);
-        Assert.StartsWith($"{name} has no effect with GrainStorage", refusal.Message);
+        Assert.StartsWith($"Setting Coord:{name} has no effect with `AddCoord`", refusal.Message);
     }
 
     private sealed class Denied() : DbException("permission denied for table orleansstorage")

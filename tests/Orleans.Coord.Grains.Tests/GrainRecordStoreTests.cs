@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -176,13 +177,16 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
         NpgsqlConnection.ClearAllPools();
     }
 
-    private IRecordStore Records() =>
-        new PostgresCluster(silo.Settings, NullLoggerFactory.Instance).RecordsOf(silo.Services, _replica);
+    private GrainRecordStore Records() => RecordsOf(silo, _replica);
+
+    private static GrainRecordStore RecordsOf(SiloWithDatabase silo, ReplicaId replica) => new(
+        silo.Services.GetRequiredKeyedService<Storage.IGrainStorage>(IClusterDatabase.ProviderName), "coord-log",
+        $"{replica}", Eventually.Patience);
 
     /// <summary>One owner of the replica's data.</summary>
     private sealed class Owner : ILogStoreObserver, IDisposable
     {
-        private readonly ReplicaStore _store;
+        private readonly RecordDisk _store;
         private readonly DataDirectory _directory;
         private readonly Lock _gate = new();
         private readonly TaskCompletionSource<StorageException> _failure =
@@ -193,11 +197,9 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
 
         public Owner(SiloWithDatabase silo, ReplicaId replica)
         {
-            var database = new PostgresCluster(silo.Settings, NullLoggerFactory.Instance);
-            _store = new ReplicaStore(database, silo.Services, silo.Settings, NullLoggerFactory.Instance);
-            (RecordDisk disk, ReplicaStorage storage) = _store.Of(replica);
+            _store = new RecordDisk(RecordsOf(silo, replica), "owner", static _ => { });
             _directory = DataDirectory.Open(
-                storage.Path, new WalOptions { SegmentBytes = 1 << 20, QuickSegmentBytes = 1 << 18 }, disk);
+                "/coord", new WalOptions { SegmentBytes = 1 << 20, QuickSegmentBytes = 1 << 18 }, _store);
             _next = _directory.Log.LastIndex.Value;
             _directory.Start(this);
         }

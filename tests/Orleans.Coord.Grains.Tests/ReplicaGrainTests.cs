@@ -16,7 +16,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     public async Task An_Orleans_client_cannot_speak_as_a_member()
     {
         var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(
-            () => AnsweredAsync(() => grid.Client.GetGrain<IReplicaGrain>(1).ReceiveAsync(202, 1, 1, [])));
+            () => GreetAsync(grid.Client.GetGrain<INamespaceReplicaGrain>(1), 202, 1));
         Assert.StartsWith("Only silos", refusal.Message, StringComparison.Ordinal);
         Assert.DoesNotContain(new ReplicaId(202), grid.Members[0].Admitted.Keys);
     }
@@ -26,11 +26,11 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     [InlineData("1", 1)]
     public async Task Another_spelling_or_hash_of_a_replicas_key_makes_no_second_grain(string spelling, int forgery)
     {
-        GrainType type = Grains.GetGrain<IReplicaGrain>(1).GetGrainId().Type;
+        GrainType type = Grains.GetGrain<INamespaceReplicaGrain>(1).GetGrainId().Type;
         IdSpan honest = IdSpan.Create(spelling);
         var grain = new GrainId(type, IdSpan.UnsafeCreate(honest.AsSpan().ToArray(), honest.GetHashCode() + forgery));
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(
-            () => AnsweredAsync(grid.Client.GetGrain<IReplicaGrain>(grain).DescribeAsync));
+            () => GreetAsync(grid.Client.GetGrain<INamespaceReplicaGrain>(grain), 200, 1));
         Assert.Contains("is not a replica", refusal.ToString(), StringComparison.Ordinal);
     }
 
@@ -109,7 +109,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
             await AnsweredAsync(() =>
             {
                 sent++;
-                return Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(203, 9, 1, batch);
+                return Grains.GetGrain<INamespaceReplicaGrain>(1).ReceiveAsync(203, 9, 1, 0, 0, batch);
             });
         }
 
@@ -125,7 +125,8 @@ public sealed class ReplicaGrainTests(TestGrid grid)
         for (int round = 0; round < 300; round++)
         {
             byte[] batch = Corpus.Damage(random, whole);
-            await AnsweredAsync(() => Grains.GetGrain<IReplicaGrain>(1).ReceiveAsync(204, 9, 1, batch));
+            await AnsweredAsync(
+                () => Grains.GetGrain<INamespaceReplicaGrain>(1).ReceiveAsync(204, 9, 1, 0, 0, batch));
         }
 
         Assert.True(await UntrueAsync() > before);
@@ -150,10 +151,10 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     [Fact]
     public async Task A_replica_has_no_further_grains_under_longer_keys()
     {
-        GrainType type = Grains.GetGrain<IReplicaGrain>(1).GetGrainId().Type;
+        GrainType type = Grains.GetGrain<INamespaceReplicaGrain>(1).GetGrainId().Type;
         var longer = GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(1, "more"));
         await Assert.ThrowsAsync<ArgumentException>(
-            () => AnsweredAsync(Grains.GetGrain<IReplicaGrain>(longer).DescribeAsync));
+            () => GreetAsync(Grains.GetGrain<INamespaceReplicaGrain>(longer), 200, 1));
     }
 
     [Fact]
@@ -195,5 +196,8 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     private Task<long> UntrueAsync() => grid.Members[0].Replica.AskAsync(static replica => replica.UntrueMessages);
 
     private Task GreetAsync(long key, byte from, ulong incarnation) =>
-        AnsweredAsync(() => Grains.GetGrain<IReplicaGrain>(key).ReceiveAsync(from, incarnation, 1, []));
+        GreetAsync(Grains.GetGrain<INamespaceReplicaGrain>(key), from, incarnation);
+
+    private static Task GreetAsync(INamespaceReplicaGrain grain, byte from, ulong incarnation) =>
+        AnsweredAsync(() => grain.ReceiveAsync(from, incarnation, 1, 0, 0, []));
 }

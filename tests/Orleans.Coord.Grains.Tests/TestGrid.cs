@@ -67,7 +67,11 @@ public sealed class TestGrid : IAsyncLifetime
 
         int next = 0;
         var builder = new InProcessTestClusterBuilder(Size);
-        builder.ConfigureSilo((_, silo) => silo.AddCoordGrains(_members[next++].Replicas));
+        builder.ConfigureSilo((_, silo) =>
+        {
+            LocalReplicas replicas = _members[next++].Replicas;
+            silo.AddCoordGrains(replicas).NameAfter(replicas);
+        });
         _cluster = builder.Build();
         await _cluster.DeployAsync();
         _silos = [.. _cluster.Silos];

@@ -1,37 +1,32 @@
 using System.Net;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Grains.Links;
+using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
-using Orleans.Coord.SiloHost;
-using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.Grains.Tests;
 
 /// <summary>One replica with its own data folder and client port, whose cluster runtime is a test cluster.</summary>
-internal sealed class TestMember : ISiloHost
+internal sealed class TestMember : IMemberLinks, IAsyncDisposable
 {
-    private readonly TaskCompletionSource _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource<Exception> _failure = new();
     private readonly GrainPeerTransport _links;
     private readonly string _folder;
     private readonly RunningSilo _silo;
-    private readonly Task _serving;
-    private ReplicaHost? _replica;
+    private volatile ReplicaSilos? _silos;
 
     /// <param name="id">Its id.</param>
-    /// <param name="voters">How many begin the group; whoever has a higher id waits to be added.</param>
-    /// <param name="folder">Where its data are; null for a new folder.</param>
-    /// <param name="address">Where it says that it is.</param>
-    /// <param name="change">Changes what its grain knows about it.</param>
+    /// <param name="voters">How many begin the group.</param>
     /// <param name="configure">Changes its settings.</param>
-    public TestMember(
-        byte id, byte voters, string? folder = null, string address = "127.0.0.1",
-        Func<LocalReplica, LocalReplica>? change = null, Func<CoordSettings, CoordSettings>? configure = null)
+    public TestMember(byte id, byte voters, Func<CoordSettings, CoordSettings>? configure = null)
     {
         Id = new ReplicaId(id);
-        _folder = folder ?? Directory.CreateTempSubdirectory("coord-grains-").FullName;
-        Voters = id <= voters ? [.. Enumerable.Range(1, voters).Select(voter => new ReplicaId((byte)voter))] : [];
-        _links = new GrainPeerTransport(Id, NullLoggerFactory.Instance);
+        _folder = Directory.CreateTempSubdirectory("coord-grains-").FullName;
+        Voters = [.. Enumerable.Range(1, voters).Select(voter => new ReplicaId((byte)voter))];
+        _links = new GrainPeerTransport(Id, NullLoggerFactory.Instance)
+        {
+            KeyOf = peer => _silos?.Find(peer) is null ? null : peer.Value,
+        };
         var settings = new CoordSettings
         {
             ClientPort = 0,
@@ -44,17 +39,12 @@ internal sealed class TestMember : ISiloHost
             AuthProviders = $"{typeof(TestTokens).Assembly.Location}:{typeof(TestTokens).FullName}",
         };
         _silo = RunningSilo.Open(configure?.Invoke(settings) ?? settings, this, NullLoggerFactory.Instance);
-        _serving = _silo.ServeAsync(CancellationToken.None);
         Replicas = new LocalReplicas(Id);
-        var local = new LocalReplica(Id, _replica!.Pump, _replica.Pump, (peer, data) =>
+        Replicas.Add(new LocalReplica(Id, Replica.Pump, Replica.Pump, (peer, data) =>
         {
             Admitted[peer] = data.Incarnation;
             return !Refused.Contains(peer);
-        })
-        {
-            Describe = () => $"server.{id}={address}:{1000 + id}:{2000 + id}:observer;{address}:{3000 + id}",
-        };
-        Replicas.Add(change?.Invoke(local) ?? local);
+        }));
     }
 
     public ReplicaId Id { get; }
@@ -65,46 +55,29 @@ internal sealed class TestMember : ISiloHost
 
     public HashSet<ReplicaId> Refused { get; } = [];
 
-    public ulong Incarnation => _replica!.Directory.Incarnation;
+    public ulong Incarnation => Replica.Directory.Incarnation;
 
     public IPEndPoint ClientEndPoint => _silo.ClientEndPoint;
 
     public IReadOnlyList<ReplicaId> Voters { get; }
 
-    public PeerCounters? LinkCounters => null;
+    public ReplicaHost Replica => _silo.Replica;
 
-    public bool? IsLinkedTo(ReplicaId member) => null;
-
-    public IPeerTransport? OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning) => _links;
-
-    public ReplicaHost Replica => _replica!;
-
-    public Task<Exception> Failure => _failure.Task;
-
-    public Task StartAsync(ReplicaHost replica)
-    {
-        _replica = replica;
-        return _joined.Task;
-    }
-
-    public ValueTask StopAsync() => default;
+    public IPeerTransport Open(ReplicaHost replica, PeerMemory memory, Beginning beginning) => _links;
 
     /// <summary>The member's silo is up: link it to the others.</summary>
     public void Join(IServiceProvider silo)
     {
-        _links.Start(silo, new PeerIdentity(Incarnation, _replica!.Directory.Generation, 0, 0), _replica.Pump);
-        _joined.SetResult();
+        _silos = silo.GetRequiredService<ReplicaSilos>();
+        _links.Start(silo, new PeerIdentity(Incarnation, Replica.Directory.Generation, 0, 0), Replica.Pump);
     }
 
-    public async Task ServeAsync() => await _serving.Soon();
+    public async Task ServeAsync() => await _silo.ServeAsync(Task.CompletedTask, CancellationToken.None).Soon();
 
-    /// <summary>Stops it; returns the folder with its data.</summary>
-    public async Task<string> StopAndKeepAsync()
+    public async ValueTask DisposeAsync()
     {
         await _silo.DisposeAsync();
         _links.Stop();
-        return _folder;
+        Directory.Delete(_folder, recursive: true);
     }
-
-    public async ValueTask DisposeAsync() => Directory.Delete(await StopAndKeepAsync(), recursive: true);
 }

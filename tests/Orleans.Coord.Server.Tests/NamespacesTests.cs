@@ -1,12 +1,11 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Grains;
-using Orleans.Hosting;
 using Orleans.TestingHost;
 
 namespace Orleans.Coord.Server.Tests;
 
-/// <summary><see cref="CoordNamespaces"/>, in a silo of <c>AddCoord</c> and outside it.</summary>
+/// <summary><see cref="CoordNamespaces"/>, in a silo of <c>UseCoordCluster</c> and outside it.</summary>
 public sealed class NamespacesTests : IDisposable
 {
     private static readonly CoordNamespaceOptions _single = new() { Members = 1 };
@@ -18,15 +17,14 @@ public sealed class NamespacesTests : IDisposable
     [Fact]
     public async Task A_silo_makes_namespaces_and_a_program_outside_needs_the_right_to()
     {
-        var builder = new InProcessTestClusterBuilder(1);
-        builder.ConfigureSilo((_, silo) => silo.AddCoord(options =>
-        {
-            (options.DataDirectory, options.ClientPort) = (_folder.FullName, 0);
-            options.Settings["NamespaceMemoryBytes"] = $"{20 << 20}";
-            options.Settings["SuperDigest"] = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
-        }).Services.AddCoordGrainClient(BePatient));
-        await using InProcessTestCluster cluster = builder.Build();
-        await cluster.DeployAsync();
+        await using InProcessTestCluster cluster = await KeptClustering.StartAsync(
+            _folder.FullName, 1,
+            static options =>
+            {
+                options.Settings["NamespaceMemoryBytes"] = $"{20 << 20}";
+                options.Settings["SuperDigest"] = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
+            },
+            static silo => silo.Services.AddCoordGrainClient(BePatient));
         IServiceProvider services = cluster.Silos[0].ServiceProvider;
         string address = $"{await services.GetRequiredService<CoordSilo>().Serving}";
         var inside = services.GetRequiredService<CoordNamespaces>();

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Server.Composition;
+using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Tests;
@@ -17,7 +17,7 @@ public sealed class SlowDiskTests : IDisposable
         var disk = new WatchedDisk(new MemoryDisk());
         CoordSettings settings = new CoordServerOptions { DataDirectory = _folder }.ToSettings();
         await using SiloComposition silo = await SiloComposition.OpenAsync(
-            SiloDescription.Of(settings, new SiloEnvironment { IsEmbedded = true }, new ReplicaStorage(disk, "/coord")),
+            SiloDescription.Of(settings, new() { IsEmbedded = true }, new(disk, "/coord"), way: Ways.CoordServer),
             NullLoggerFactory.Instance);
         await silo.ServeAsync(CancellationToken.None).Soon();
         await using CoordClient writer = await PatientClient.ConnectAsync($"{silo.Root.ClientEndPoint}");

@@ -39,8 +39,7 @@ public sealed class ClusterListTests
 
     [Theory]
     [InlineData("ReplicaId", "2")]
-    [InlineData("Voters", "1,2,3")]
-    [InlineData("Database", "Host=db")]
+    [InlineData("Members", "1=a:2888")]
     public void Settings_that_the_list_replaces_are_refused(string name, string value) => Assert.Contains(
         $"Coord:{name} cannot be used with Coord:Cluster",
         Assert.Throws<StartupException>(() => SettingsLoader.Bind([new("Cluster", "a,b,c"), new(name, value)])).Message,

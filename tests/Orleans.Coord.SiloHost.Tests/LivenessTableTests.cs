@@ -1,6 +1,4 @@
 using System.Net;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Coord.Grains.Clustering;
@@ -8,36 +6,28 @@ using Orleans.Coord.Grains.Placement;
 
 namespace Orleans.Coord.SiloHost.Tests;
 
-public sealed class LivenessTableTests : IDisposable
+public sealed class LivenessTableTests
 {
     private const byte Own = 1;
     private const byte Linked = 2;
     private const byte Silent = 3;
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("coord-");
     private readonly FakeTimeProvider _time = new();
     private readonly Liveness _liveness = new();
-    private readonly ServiceProvider _services;
+    private readonly MemorySiloTable _store = new();
+    private readonly StoredMembershipTable _stored;
     private readonly LivenessTable _table;
     private int _generation;
 
     public LivenessTableTests()
     {
-        _services = new ServiceCollection()
-            .AddOrleans(silo => silo.UseFileClustering(_folder.FullName))
-            .BuildServiceProvider();
+        _stored = new StoredMembershipTable(_store);
         _table = new LivenessTable(
-            _services.GetRequiredService<IMembershipTable>(), _liveness, MemberOf, member => member.Value == Linked,
+            _stored, _liveness, MemberOf, member => member.Value == Linked,
             _time, NullLogger.Instance)
         {
             Self = SiloAddress.New(IPAddress.Loopback, 11_000 + Own, 1),
         };
-    }
-
-    public void Dispose()
-    {
-        _services.Dispose();
-        _folder.Delete(recursive: true);
     }
 
     [Theory]
@@ -80,16 +70,14 @@ public sealed class LivenessTableTests : IDisposable
     public async Task A_failed_call_to_the_silos_own_group_holds_votes_back()
     {
         SiloAddress silo = await AddAsync(Silent, SiloStatus.Active);
-        var inGroup = new LivenessTable(_table.Stored, _liveness, MemberOf, _ => false, _time, NullLogger.Instance)
+        var inGroup = new LivenessTable(_stored, _liveness, MemberOf, _ => false, _time, NullLogger.Instance)
         {
             Self = _table.Self,
             Group = new(static () => Task.CompletedTask, TimeSpan.FromSeconds(2), CancellationToken.None),
         };
-        string file = Path.Combine(_folder.FullName, "silos.json");
-        byte[] table = await File.ReadAllBytesAsync(file);
-        await File.WriteAllTextAsync(file, "{");
+        _store.IsAway = true;
         await Assert.ThrowsAsync<IOException>(inGroup.ReadAll);
-        await File.WriteAllBytesAsync(file, table);
+        _store.IsAway = false;
 
         await SurvivesAsync(silo, seconds: 10);
 
@@ -104,18 +92,17 @@ public sealed class LivenessTableTests : IDisposable
     public async Task A_silo_notices_that_the_table_was_put_back_even_if_its_own_row_is_there()
     {
         string? lost = null;
-        var reader = new LivenessTable(_table.Stored, _liveness, MemberOf, _ => true, _time, NullLogger.Instance)
+        var reader = new LivenessTable(_stored, _liveness, MemberOf, _ => true, _time, NullLogger.Instance)
         {
             Self = _table.Self,
             Lost = reason => lost = reason,
         };
         await AddAsync(Own, SiloStatus.Active);
-        var copies = _folder.GetFiles().Where(static file => file.Extension is not (".alive" or ".lock"))
-            .Select(file => (file.FullName, Bytes: File.ReadAllBytes(file.FullName))).ToList();
+        byte[] copy = _store.Bytes;
         await AddAsync(Linked, SiloStatus.Active);
         await reader.ReadAll();
         Assert.Null(lost);
-        copies.ForEach(copy => File.WriteAllBytes(copy.FullName, copy.Bytes));
+        _store.Bytes = copy;
         await reader.ReadAll();
         Assert.Contains("back in time", lost);
     }
@@ -148,7 +135,7 @@ public sealed class LivenessTableTests : IDisposable
         var entry = new MembershipEntry
         {
             SiloAddress = SiloAddress.New(IPAddress.Loopback, 11_000 + member, ++_generation),
-            SiloName = ReplicaSilos.NameOf(new ReplicaId(member), 12_000 + member),
+            SiloName = ReplicaSilos.NameOf(new ReplicaId(member)),
             Status = status,
         };
         Assert.True(await _table.InsertRow(entry, (await _table.ReadAll()).Version.Next()));

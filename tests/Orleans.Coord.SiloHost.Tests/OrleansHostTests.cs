@@ -2,10 +2,12 @@ using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.SiloHost.Tests;
 
-/// <summary>The Orleans host opens only ports that are protected, and warns about the others.</summary>
+/// <summary>The program with a database opens only ports that are protected, and warns about the others.</summary>
 public sealed class OrleansHostTests
 {
     private const string Network = "192.0.2.7";
+
+    private static CoordSettings InStore => new() { Storage = "GrainStorage", Database = "Host=db" };
 
     [Theory]
     [InlineData("127.0.0.1", false, null, "127.0.0.1")]
@@ -16,7 +18,7 @@ public sealed class OrleansHostTests
     {
         string key = EnsembleKey.NewText();
         var host = SiloDescription.Of(
-            new() { Voters = "1", SiloAddress = address, TrustNetwork = isTrusted, EnsembleKey = key });
+            InStore with { SiloAddress = address, TrustNetwork = isTrusted, EnsembleKey = key });
 
         Assert.Equal(listening, host.GrainClientAddress.ToString());
         Assert.Equal(warning is null, host.Warning is null);
@@ -37,7 +39,7 @@ public sealed class OrleansHostTests
             await File.WriteAllTextAsync(file, EnsembleKey.NewText());
             File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.OtherRead);
             var host = SiloDescription.Of(
-                new() { Voters = "1", SiloAddress = Network, TrustNetwork = true, EnsembleKeyFile = file });
+                InStore with { SiloAddress = Network, TrustNetwork = true, EnsembleKeyFile = file });
 
             Assert.Contains("no authentication", host.Warning, StringComparison.Ordinal);
             Assert.Contains("chmod 600", host.Warning, StringComparison.Ordinal);
@@ -49,12 +51,6 @@ public sealed class OrleansHostTests
     }
 
     [Fact]
-    public void Only_a_silo_that_others_may_join_warns_that_it_has_no_key()
-    {
-        var alone = SiloDescription.Of(new());
-        var grouped = SiloDescription.Of(new() { Voters = "1" });
-
-        Assert.Null(alone.Warning);
-        Assert.Contains("./coord key new", grouped.Warning, StringComparison.Ordinal);
-    }
+    public void Without_a_key_it_warns() =>
+        Assert.Contains("./coord key new", SiloDescription.Of(InStore).Warning, StringComparison.Ordinal);
 }

@@ -1,10 +1,11 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Grid;
 
 namespace Orleans.Coord.SiloHost.Tests;
 
-/// <summary>Replicas in a database show in each call how their data were when they opened them.</summary>
+/// <summary>Members of namespaces show in each call how their data were when they opened them.</summary>
 public sealed class PeerAdmissionTests
 {
     private static readonly ReplicaId _peer = new(2);

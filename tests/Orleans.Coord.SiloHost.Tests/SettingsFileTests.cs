@@ -114,14 +114,13 @@ public sealed class SettingsFileTests : IDisposable
     }
 
     [Fact]
-    public void Words_and_lists_mean_the_same_in_any_spelling()
+    public void Words_mean_the_same_in_any_spelling()
     {
-        File.WriteAllText(_file, "{ \"Coord\": { \"Storage\": \"DISK \", \"Voters\": \"1 2; 3,\" } }");
+        File.WriteAllText(_file, "{ \"Coord\": { \"Storage\": \"DISK \" } }");
 
         CoordSettings settings = Bind();
 
         Assert.Equal("Disk", settings.Storage);
-        Assert.Equal([1, 2, 3], settings.VoterIds.Select(static id => (int)id.Value));
     }
 
     private CoordSettings Bind() => SettingsLoader.Bind(SettingsLoader.Load(_file, [], _warnings.Add));

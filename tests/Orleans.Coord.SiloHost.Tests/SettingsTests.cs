@@ -6,27 +6,6 @@ namespace Orleans.Coord.SiloHost.Tests;
 /// <summary>Settings are declared once; binding, checks and the page follow the declarations.</summary>
 public sealed partial class SettingsTests
 {
-    /// <summary>For each setting that one host alone uses: a value other than its default.</summary>
-    public static TheoryData<string, string> SettingsOfOneHost => new()
-    {
-        { "Voters", "1,2,3" },
-        { "ClusterId", "mine" },
-        { "ClusterDirectory", "elsewhere" },
-        { "Database", "Host=db" },
-        { "Storage", "GrainStorage" },
-        { "SiloAddress", "127.0.0.2" },
-        { "SiloPort", "11111" },
-        { "GrainClientPort", "30000" },
-        { "RemoveObserversAfterMs", "60000" },
-        { "LinkPort", "2888" },
-        { "Zone", "east" },
-        { "NamespaceMemoryBytes", "1073741824" },
-        { "NamespacePortOffset", "10" },
-        { "HealAfterMs", "60000" },
-        { "Members", "1=127.0.0.1:2888" },
-        { "EnsembleName", "mine" },
-    };
-
     [Fact]
     public void The_page_of_settings_says_what_the_code_says()
     {
@@ -91,20 +70,38 @@ public sealed partial class SettingsTests
         });
     }
 
-    [Theory]
-    [MemberData(nameof(SettingsOfOneHost))]
-    public void A_setting_that_the_chosen_host_does_not_use_stops_the_start(string name, string value)
+    [Fact]
+    public void Each_setting_is_refused_in_the_ways_in_which_it_has_no_effect()
     {
-        Setting setting = Setting.All.Single(s => s.Path == name);
-        string other = setting.Declared.Host == Hosts.Orleans ? Hosts.Standalone : Hosts.Orleans;
-        CoordSettings settings = Unchecked(name, value) with { Host = other };
+        (Setting Setting, Ways Way)[] pairs =
+        [
+            .. from setting in Setting.All
+               from way in Enum.GetValues<Ways>()
+               where int.IsPow2((int)way) && !way.IsIn(setting.Declared.Ways)
+               select (setting, way),
+        ];
 
-        StartupException refusal = Assert.Throws<StartupException>(() => Hosts.Choose(settings));
-
-        Assert.Contains($"Coord:{name}", refusal.Message, StringComparison.Ordinal);
-        Assert.Contains($"--host {setting.Declared.Host}", refusal.Message, StringComparison.Ordinal);
-        Assert.Equal(setting.Declared.Host, Hosts.Choose(settings with { Host = setting.Declared.Host! }));
+        Assert.Contains((Setting.Named("Zone"), Ways.Standalone), pairs);
+        Assert.All(pairs, static pair =>
+        {
+            Type type = pair.Setting.Property.PropertyType;
+            string value = type == typeof(bool) ? $"{pair.Setting.In(new()) is false}" : "4711";
+            CoordSettings settings = Unchecked(pair.Setting.Path, value);
+            settings = pair.Way == Ways.ProgramWithStore ? settings with { Database = "Host=db" } : settings;
+            string refusal = Assert.Throws<StartupException>(() => WaysToRun.Check(pair.Way, settings)).Message;
+            Assert.StartsWith($"Setting Coord:{pair.Setting.Path} ", refusal, StringComparison.Ordinal);
+        });
     }
+
+    [Theory]
+    [InlineData("Voters", "1,2,3", "--cluster 1=HOST,2=HOST,3=HOST")]
+    [InlineData("ClusterDirectory", "elsewhere", "UseCoordCluster")]
+    [InlineData("RemoveObserversAfterMs", "60000", "coord member remove")]
+    [InlineData("Database", "Host=db", "--cluster 1=HOST,2=HOST,3=HOST")]
+    public void The_settings_of_a_removed_way_stop_the_start_and_name_the_step(string name, string value, string step) =>
+        Assert.Contains(
+            step, Assert.Throws<StartupException>(() => SiloDescription.Of(Bound(name, value))).Message,
+            StringComparison.Ordinal);
 
     [Fact]
     public void What_is_deployed_names_settings_that_there_are()
@@ -117,33 +114,27 @@ public sealed partial class SettingsTests
         ];
 
         Assert.Contains("PeerTls:CertificateFile", named);
-        Assert.Empty(named.Except(Setting.All.Select(setting => setting.Path)));
+        // The chart looks for Voters in the pods that run, to refuse a rolling upgrade of them.
+        Assert.Empty(named.Except(Setting.All.Select(setting => setting.Path).Append("Voters")));
     }
-
-    [Fact]
-    public void Every_setting_of_one_host_alone_is_tried() =>
-        Assert.Equal(
-            Setting.All.Where(s => s.Declared.Host is not null).Select(s => s.Path).Order(),
-            SettingsOfOneHost.Select(row => (string)row.ToArray()[0]).Order());
 
     [Fact]
     public void A_refused_setting_does_not_show_its_value()
     {
-        CoordSettings settings = Unchecked("Database", "Host=db;Password=secret") with { Host = Hosts.Standalone };
+        CoordSettings settings = Unchecked("Database", "Host=db;Password=secret");
 
-        StartupException refusal = Assert.Throws<StartupException>(() => Hosts.Choose(settings));
+        StartupException refusal = Assert.Throws<StartupException>(() => WaysToRun.Check(Ways.Standalone, settings));
 
         Assert.DoesNotContain("secret", refusal.Message, StringComparison.Ordinal);
     }
 
     [Theory]
-    [InlineData("", "", Hosts.Orleans)]
-    [InlineData("", "1=127.0.0.1:2888", Hosts.Standalone)]
-    [InlineData("standalone", "", Hosts.Standalone)]
-    [InlineData("Standalone", "", Hosts.Standalone)]
+    [InlineData("", "", "Program")]
+    [InlineData("", "1=127.0.0.1:2888", "Standalone")]
+    [InlineData("standalone", "", "Standalone")]
     public void A_silo_starts_on_Orleans_unless_members_are_listed_or_a_host_is_named(
         string host, string members, string expected) =>
-        Assert.Equal(expected, Hosts.Choose(new CoordSettings { Host = host, Members = members }));
+        Assert.Equal(expected, $"{WaysToRun.OfProgram(new CoordSettings { Host = host, Members = members })}");
 
     [Theory]
     [InlineData("ClientPort", "65536", "a number from 0 to 65535")]
@@ -187,8 +178,6 @@ public sealed partial class SettingsTests
     [Theory]
     [InlineData("ReplicaId", "2")]
     [InlineData("Members", "1=127.0.0.1:2888,2=127.0.0.1:2889,3=127.0.0.1:2890")]
-    [InlineData("Voters", "1,2,3")]
-    [InlineData("ClusterDirectory", "elsewhere")]
     public async Task Several_silos_of_one_machine_refuse_a_group_that_they_would_not_use(string name, string value)
     {
         CoordSettings settings = Unchecked(name, value);

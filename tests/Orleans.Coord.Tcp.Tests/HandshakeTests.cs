@@ -351,36 +351,6 @@ public sealed class HandshakeTests
         await second.Start().TalkToAsync(first.Start());
     }
 
-    [Fact]
-    public async Task A_member_that_joined_later_refuses_the_founder_of_another_group()
-    {
-        const string Reason = "member 1 began a group with the voters 1, but Coord:Voters of member 2 does not list it";
-        PeerTransportOptions[] options = Member.Configure(2);
-        await using Member stray = new Member(options[0] with { Founders = Ids(1) }).Start();
-        await using Member joiner = new Member(options[1] with { ExpectedFounders = Ids(7, 8, 9) }).Start();
-        await Eventually.TrueAsync(() => joiner.Log.Has(220, Reason) && stray.Log.Has(212, Reason), "both say so");
-        Assert.Empty(stray.Registry.RefusedBy);
-    }
-
-    [Fact]
-    public async Task A_member_that_joined_with_a_wrong_list_keeps_the_founders_that_it_has_met()
-    {
-        PeerTransportOptions[] options = Member.Configure(2);
-        await using var founder = new Member(options[0] with { Founders = Ids(1, 7), IsFirstRun = true });
-        await using var joiner = new Member(options[1] with { ExpectedFounders = Ids(7) });
-        joiner.Registry.Judge(options[0].Self, new PeerIdentity(options[0].Incarnation, 0, 0, 0));
-        await joiner.Start().TalkToAsync(founder.Start());
-    }
-
-    [Fact]
-    public async Task A_member_that_joins_may_list_later_voters_too()
-    {
-        PeerTransportOptions[] options = Member.Configure(2);
-        await using var founder = new Member(options[0] with { Founders = Ids(1), FirstTree = 7 });
-        await using var joiner = new Member(options[1] with { ExpectedFounders = Ids(1, 8, 9) });
-        await joiner.Start().TalkToAsync(founder.Start());
-    }
-
     [Theory]
     [InlineData(0, "an empty directory")]
     [InlineData(9, "the imported tree 0000000000000009")]
@@ -433,10 +403,8 @@ public sealed class HandshakeTests
         await clone.TalkToAsync(first);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task An_empty_member_believes_an_unlisted_peer_only_while_it_discovers_peers(bool isDiscovering)
+    [Fact]
+    public async Task An_empty_member_does_not_believe_an_unlisted_peer()
     {
         PeerTransportOptions[] options = Member.Configure(2);
         await using var leftover = new Member(options[1]);
@@ -446,11 +414,10 @@ public sealed class HandshakeTests
         {
             IsFirstRun = true,
             Peers = new Dictionary<ReplicaId, DnsEndPoint>(),
-            IsDiscovering = () => isDiscovering,
         }).Start();
         empty.Transport.SetPeers(options[0].Peers, new HashSet<ReplicaId>());
         await Eventually.TrueAsync(() => empty.Log.Has(212, "another data directory"), "the refusal");
-        Assert.Equal(isDiscovering, empty.Registry.RefusedBy.Count > 0);
+        Assert.Empty(empty.Registry.RefusedBy);
     }
 
     [Fact]

@@ -64,7 +64,6 @@ public sealed class CorpusTests
     [InlineData(FileNames.Shown, "2 7 00000000000000b2 900\n3 1 0000000000000000 0\n")]
     [InlineData(FileNames.Member, "member 1\nensemble coord\n")]
     [InlineData(FileNames.Voters, "voters 1 2 255\n")]
-    [InlineData(FileNames.Links, "source a\n2 127.0.0.1:1\n3 [::1]:65535\n")]
     [InlineData(FileNames.Imported, "tree 00000000000000a3\n")]
     public void A_damaged_text_file_can_be_used_or_is_refused_with_a_sentence(string name, string healthy)
     {
@@ -86,7 +85,7 @@ public sealed class CorpusTests
                 DirectoryOwner.Settle(Rig.Folder, disk, new ReplicaId(1), "coord");
                 FirstVoters.Settle(Rig.Folder, disk, []);
                 FirstTree.Read(Rig.Folder, disk);
-                return name != FileNames.Links || LinkAddresses.Read(Rig.Folder, disk, "a").Count > 0;
+                return true;
             }
             catch (StorageException e)
             {

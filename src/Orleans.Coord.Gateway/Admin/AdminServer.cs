@@ -21,17 +21,17 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
     // Kestrel reads an unwanted body to its end. Megabytes of tiny chunks would keep the thread pool busy.
     private const int ChunkedBytes = 1024;
 
-    private readonly AdminRoutes _routes;
+    private readonly RequestDelegate _answer;
     private readonly KestrelServer _server;
     private ListenOptions _listener = null!;
 
     /// <param name="endPoint">Where to listen.</param>
     /// <param name="wire">Prepares each connection.</param>
-    /// <param name="routes">Answer the requests.</param>
+    /// <param name="answer">Answers the requests.</param>
     /// <param name="loggers">For Kestrel's errors.</param>
-    public AdminServer(IPEndPoint endPoint, AdminWire wire, AdminRoutes routes, ILoggerFactory loggers)
+    public AdminServer(IPEndPoint endPoint, AdminWire wire, RequestDelegate answer, ILoggerFactory loggers)
     {
-        _routes = routes;
+        _answer = answer;
         var options =
             new KestrelServerOptions { AddServerHeader = false, Limits = { MaxRequestBodySize = ChunkedBytes } };
         options.Listen(endPoint, listen =>
@@ -97,6 +97,6 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
             context.AllowBody(CoordLimits.MaxAdminBodyBytes);
         }
 
-        await _routes.AnswerAsync(context);
+        await _answer(context);
     }
 }

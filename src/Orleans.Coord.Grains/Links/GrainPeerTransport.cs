@@ -7,8 +7,8 @@ using Orleans.Coord.Replication;
 namespace Orleans.Coord.Grains.Links;
 
 /// <summary>
-/// Links the members of a group through their <see cref="IReplicaGrain"/>s. It finds members by their ids alone, so the
-/// members may change at any time.
+/// Links the members of a namespace through their <see cref="INamespaceReplicaGrain"/>s. It finds members by their ids
+/// alone, so the members may change at any time.
 /// </summary>
 /// <param name="self">This member.</param>
 /// <param name="loggers">Makes the logger <c>Orleans.Coord.Links</c>.</param>
@@ -28,18 +28,10 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
     /// <summary>How often there was no room for messages to or from another member.</summary>
     public long Drops => Volatile.Read(ref _drops);
 
-    /// <summary>
-    /// The ids of the voters that this member began with, ascending and separated by commas. Empty if it joined later.
-    /// Members that began with others belong to another group, and refuse it.
-    /// </summary>
-    public string Founders { get; init; } = "";
+    /// <summary>The key of a member's grain, or null while its silo is not active.</summary>
+    internal Func<ReplicaId, long?> KeyOf { get; init; } = static _ => null;
 
-    /// <summary>
-    /// For a namespace, the key of a member's grain, or null while its silo is not active. Null for the root group.
-    /// </summary>
-    internal Func<ReplicaId, long?>? KeyOf { get; init; }
-
-    /// <summary>For a namespace, the links that carry its heartbeats. Null for the root group.</summary>
+    /// <summary>The links that carry the heartbeats of all namespaces; null if each link carries its own.</summary>
     internal HeartbeatLinks? Heartbeats { get; init; }
 
     /// <summary>Starts linking. Anything sent before is dropped.</summary>
@@ -53,7 +45,7 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
         _connections = silo.GetRequiredService<SiloConnections>();
         _connections.Gone += SiloEnded;
         _connect = peer => new PeerLink(
-            (self, data, Founders), peer, grains, silos, KeyOf ?? silos.KeyOf, observer, Dropped, _logger)
+            (self, data), peer, grains, silos, KeyOf, observer, Dropped, _logger)
         {
             Heartbeats = Heartbeats,
         };

@@ -1,13 +1,26 @@
 namespace Orleans.Coord.Grains.Links;
 
-/// <summary>A member of a namespace.</summary>
+/// <summary>
+/// The mailbox of a namespace's member. The key names the namespace, the member and its silo. The grain lives only on
+/// that silo, and a call fails while the silo is not active.
+/// </summary>
 [Alias("coord.INamespaceReplicaGrain")]
-internal interface INamespaceReplicaGrain : IReplicaGrain
+internal interface INamespaceReplicaGrain : IGrainWithIntegerKey
 {
     /// <summary>
-    /// <see cref="IReplicaGrain.ReceiveAsync"/>, with the sender's whole <see cref="Replication.PeerIdentity"/>. That
-    /// method has half of it in the request context, which Orleans copies and serializes for each call and each reply.
+    /// Puts envelopes of the consensus group into the member's mailbox. A sender makes one call at a time, and collects
+    /// new envelopes for the next one: Orleans does not keep calls in order, and a reordered envelope would have to be
+    /// sent again. The reply also shows the sender that the link works.
     /// </summary>
+    /// <param name="from">The sender's replica id.</param>
+    /// <param name="incarnation">With the next three, the sender's <see cref="Replication.PeerIdentity"/>.</param>
+    /// <param name="generation">Rises each time the sender's data are opened.</param>
+    /// <param name="run">Identifies this opening.</param>
+    /// <param name="lastIndex">The end of the sender's log at that time.</param>
+    /// <param name="envelopes">Each one comes after its length in four bytes, big-endian.</param>
+    /// <exception cref="ReplicaRefusedException">
+    /// The member is not here, it does not talk to this sender, or the caller is not a silo.
+    /// </exception>
     [Alias("ReceiveFrom")]
     [ResponseTimeout("00:00:02")]
     Task ReceiveAsync(

@@ -12,7 +12,7 @@ namespace Orleans.Coord.Grains.Links;
 /// one before. So envelopes arrive in order, calls carry batches under load, and a failed call reveals a broken link.
 /// </summary>
 internal sealed class PeerLink(
-    (ReplicaId Id, PeerIdentity Data, string Founders) self,
+    (ReplicaId Id, PeerIdentity Data) self,
     ReplicaId peer,
     IGrainFactory grains,
     ReplicaSilos silos,
@@ -29,10 +29,9 @@ internal sealed class PeerLink(
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _lock = new();
-    private readonly long[] _run = [(long)self.Data.Run, self.Data.LastIndex];
     private readonly JuteWriter _turn = new();
     private readonly JuteWriter _pending = new();
-    private IReplicaGrain? _grain;
+    private INamespaceReplicaGrain? _grain;
     private long _grainKey;
     private bool _sending;
     private bool _stopped;
@@ -184,18 +183,8 @@ internal sealed class PeerLink(
         }
     }
 
-    private Task CallAsync(IReplicaGrain grain, byte[] batch)
-    {
-        (byte id, PeerIdentity data) = (self.Id.Value, self.Data);
-        if (grain is INamespaceReplicaGrain member)
-        {
-            return member.ReceiveAsync(id, data.Incarnation, data.Generation, data.Run, data.LastIndex, batch);
-        }
-
-        RequestContext.Set(ReplicaGrain.RunKey, _run);
-        RequestContext.Set(ReplicaGrain.FoundersKey, self.Founders);
-        return grain.ReceiveAsync(id, data.Incarnation, data.Generation, batch);
-    }
+    private Task CallAsync(INamespaceReplicaGrain grain, byte[] batch) => grain.ReceiveAsync(
+        self.Id.Value, self.Data.Incarnation, self.Data.Generation, self.Data.Run, self.Data.LastIndex, batch);
 
     private static SiloUnavailableException SiloGone() => new("its silo has ended");
 
@@ -204,13 +193,11 @@ internal sealed class PeerLink(
             ? silos.Find(place.Silo)?.Endpoint
             : null;
 
-    private IReplicaGrain GrainOf(long key)
+    private INamespaceReplicaGrain GrainOf(long key)
     {
         if (_grain is null || _grainKey != key)
         {
-            _grain = GridKeys.Contains(key)
-                ? grains.GetGrain<INamespaceReplicaGrain>(key)
-                : grains.GetGrain<IReplicaGrain>(key);
+            _grain = grains.GetGrain<INamespaceReplicaGrain>(key);
             _grainKey = key;
         }
 

@@ -17,15 +17,6 @@ namespace Orleans.Coord.Grains.Links;
 internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas)
     : IGrainBase, INamespaceReplicaGrain, IIncomingGrainCallFilter
 {
-    /// <summary>
-    /// This key of the request context has the sender's run, and its last index at the start of that run. Older silos
-    /// would not understand new parameters.
-    /// </summary>
-    public const string RunKey = "coord.run";
-
-    /// <summary>This key has the sender's <see cref="GrainPeerTransport.Founders"/>.</summary>
-    public const string FoundersKey = "coord.founders";
-
     // What each member of a namespace has last shown of its data.
     private readonly Dictionary<byte, PeerIdentity> _shown = [];
     private readonly IGridSilo? _grid = context.ActivationServices.GetService<IGridSilo>();
@@ -39,51 +30,19 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
 
     /// <summary>Only silos speak for members. Their calls come from the client that each silo has inside.</summary>
     public Task Invoke(IIncomingGrainCallContext context) =>
-        context.MethodName != nameof(ReceiveAsync) || GridKeys.IsFromSilo(context)
+        GridKeys.IsFromSilo(context)
             ? context.Invoke()
             : throw new ReplicaRefusedException(
                 "Only silos may send messages to a replica. Clients use IZnodeGrain or ISessionGrain.");
 
-    public Task ReceiveAsync(byte from, ulong incarnation, long generation, byte[] envelopes)
-    {
-        if (Id != replicas.OwnId && !IsOfNamespace)
-        {
-            replicas.NoteCalled(Id);
-        }
-
-        LocalReplica local = Local();
-        ReplicaId sender = Sender(local, from);
-        if (RequestContext.Get(FoundersKey) is string { Length: > 0 } founders
-            && IsOfOtherGroup(local, sender, founders) && !local.HasMet(sender))
-        {
-            string own = local.Founders.Length > 0 ? local.Founders : string.Join(',', local.ExpectedFounders);
-            throw new ReplicaRefusedException(
-                $"The group of replica {sender} began with the voters {founders}, but that of replica {local.Id} with "
-                + $"{own}. Coord:Voters must keep the list that the group began with. If a silo had another "
-                + "list, start it under a new Coord:ReplicaId. It joins as an observer, and you can then promote it.");
-        }
-
-        (long run, long lastIndex) =
-            RequestContext.Get(RunKey) is long[] { Length: 2 } two ? (two[0], two[1]) : default;
-        return Take(local, sender, new PeerIdentity(incarnation, generation, (ulong)run, lastIndex), envelopes);
-    }
-
     public Task ReceiveAsync(byte from, ulong incarnation, long generation, ulong run, long lastIndex, byte[] envelopes)
     {
-        LocalReplica local = OfNamespace() ?? throw NotHere();
+        LocalReplica local = Local();
         ReplicaId sender = Sender(local, from);
         var shown = new PeerIdentity(incarnation, generation, run, lastIndex);
         return _shown.TryGetValue(from, out PeerIdentity last) && last == shown
             ? Take(local, sender, shown, envelopes)
             : MeetAsync(local, sender, shown, envelopes);
-    }
-
-    public Task<string> DescribeAsync()
-    {
-        LocalReplica local = Local();
-        bool fits = RequestContext.Get(IReplicaGrain.VotersKey) is not byte[] { Length: > 0 } voters
-            || MayJoin(local, voters);
-        return Task.FromResult(fits ? local.Describe() : IReplicaGrain.OtherGroup);
     }
 
     // A new identity is written to the disk. If many members start at once, that would block the whole thread pool, and
@@ -116,17 +75,7 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
         return Task.CompletedTask;
     }
 
-    // The lists need not be equal, because some operators keep them up to date.
-    private static bool MayJoin(LocalReplica local, byte[] voters) => local.Founders.Length > 0
-        ? voters.Contains(local.Id.Value)
-        : local.ExpectedFounders.Count == 0 || local.ExpectedFounders.Any(id => voters.Contains(id.Value));
-
-    private static bool IsOfOtherGroup(LocalReplica local, ReplicaId sender, string founders) =>
-        local.Founders.Length > 0
-            ? founders != local.Founders
-            : local.ExpectedFounders.Count > 0 && !local.ExpectedFounders.Contains(sender);
-
-    // Looked up each time: a silo that runs another silo's replica may have given it back.
+    // Looked up each time: the member may have ended or moved.
     private LocalReplica Local() => (IsOfNamespace ? OfNamespace() : replicas.Find(Id)) ?? throw NotHere();
 
     private ReplicaRefusedException NotHere() => new($"Replica {Id} does not run on this silo.");

@@ -14,11 +14,6 @@ internal interface IMemberIdGrain : IGrainWithStringKey
     [Alias("GetId")]
     [ResponseTimeout("00:00:03")]
     Task<byte> GetIdAsync();
-
-    /// <summary>The port where the member listens for others; 0 for none.</summary>
-    [Alias("GetLinkPort")]
-    [ResponseTimeout("00:00:03")]
-    Task<int> GetLinkPortAsync();
 }
 
 /// <summary>Answers for its silo.</summary>
@@ -36,8 +31,6 @@ internal sealed class MemberIdGrain(IGrainContext context, LocalReplicas replica
     public Task Invoke(IIncomingGrainCallContext context) => GridKeys.OnlyFromSilos(context);
 
     public Task<byte> GetIdAsync() => Task.FromResult(replicas.OwnId.Value);
-
-    public Task<int> GetLinkPortAsync() => Task.FromResult(replicas.LinkPort);
 }
 
 /// <summary>
@@ -51,9 +44,8 @@ internal static class MemberIds
 
     /// <summary>Tells <see cref="ReplicaSilos"/> about each such silo, until it is cancelled.</summary>
     /// <param name="services">Those of this silo.</param>
-    /// <param name="withLinks">Whether the members must learn each other's ports in this way too.</param>
     /// <param name="cancelled">Ends it.</param>
-    public static async Task LearnAsync(IServiceProvider services, bool withLinks, CancellationToken cancelled)
+    public static async Task LearnAsync(IServiceProvider services, CancellationToken cancelled)
     {
         var membership = services.GetRequiredService<IClusterMembershipService>();
         HashSet<SiloAddress> asked = [];
@@ -65,8 +57,7 @@ internal static class MemberIds
             // Silos without a replica lack the grain.
             foreach ((SiloAddress silo, GrainManifest grains) in manifest.Silos)
             {
-                if (grains.Grains.ContainsKey(_type)
-                    && !ReplicaSilos.HasPort(now.Members.GetValueOrDefault(silo)?.Name ?? "") && asked.Add(silo))
+                if (grains.Grains.ContainsKey(_type) && asked.Add(silo))
                 {
                     _ = AskAsync(silo);
                 }
@@ -81,11 +72,10 @@ internal static class MemberIds
             for (; !membership.CurrentSnapshot.GetSiloStatus(silo).IsTerminating(); await Task.Delay(_pause, cancelled))
             {
                 Task<byte> id = grain.GetIdAsync();
-                Task<int> port = withLinks ? grain.GetLinkPortAsync() : Task.FromResult(0);
-                await Task.WhenAll(id, port).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                if (id.IsCompletedSuccessfully && port.IsCompletedSuccessfully)
+                await ((Task)id).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                if (id.IsCompletedSuccessfully)
                 {
-                    silos.Learn(silo, new ReplicaId(await id), await port);
+                    silos.Learn(silo, new ReplicaId(await id));
                     return;
                 }
             }

@@ -13,8 +13,8 @@ internal static class LoneMember
         {
             throw new StorageException(
                 $"The data directory belongs to member {id} of a group: {Describe(group)}. This member cannot run "
-                + "alone. Start it with the settings of its group, Coord:Members (standalone host) or Coord:Voters "
-                + "(Orleans host). Nothing is lost or changed.");
+                + "alone. Start it with the members of its group and their key: --cluster 1=HOST,2=HOST,3=HOST --key "
+                + "FILE, or Coord:Members. Nothing is lost or changed.");
         }
     }
 

@@ -2,7 +2,6 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Orleans.Coord.Gateway;
-using Orleans.Coord.Server.Requests;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Wal;
 
@@ -12,10 +11,23 @@ namespace Orleans.Coord.Server.Admin;
 /// Decides who may make changes through the admin server: administrators, and callers with the token. Callers with the
 /// read-only token may only read.
 /// </summary>
-internal sealed class AdminAuthority(ReplicaPump pump, string? tokenFile, AuditLog? audit) : IAdminAuthority
+/// <param name="replica">Knows the administrators; null while it runs in another silo. Only tokens count then.</param>
+/// <param name="tokenFile">Has the token; null for none.</param>
+internal sealed class AdminAuthority(Func<ReplicaHost?> replica, string? tokenFile) : IAdminAuthority
 {
     private const int TokenBytes = 32;
     private const string ReadOnly = ".read";
+
+    /// <summary>The authority of a silo's admin port.</summary>
+    /// <param name="settings">Checked settings.</param>
+    /// <param name="folder">The silo's own folder. Without one, it has a token only if the settings name a file.</param>
+    /// <param name="replica">Finds the replica.</param>
+    /// <exception cref="StartupException">The token cannot be written.</exception>
+    public static AdminAuthority Of(CoordSettings settings, string? folder, Func<ReplicaHost?> replica)
+    {
+        bool hasToken = settings.AdminPort != 0 && (folder is not null || settings.AdminTokenFile.Length > 0);
+        return new(replica, hasToken ? PrepareToken(settings, folder ?? "") : null);
+    }
 
     /// <summary>
     /// Returns the path of the token file. Creates it, and the file with the read-only token beside it, if they are
@@ -77,6 +89,11 @@ internal sealed class AdminAuthority(ReplicaPump pump, string? tokenFile, AuditL
             (scheme, credentials) = ("digest", pair);
         }
 
+        if (replica()?.Pump is not { } pump)
+        {
+            return AdminRight.NotAuthenticated;
+        }
+
         string address = (client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client).ToString();
         Task<CoordErrorCode> right = pump.LookAsync(r => r.RightToRestore(address, scheme, credentials));
         return await right.WaitAsync(cancellationToken) switch
@@ -88,7 +105,7 @@ internal sealed class AdminAuthority(ReplicaPump pump, string? tokenFile, AuditL
     }
 
     public void Judged(IPAddress client, string command, bool isGranted) =>
-        audit?.NoteAdmin(client, command, isGranted);
+        replica()?.Audit?.NoteAdmin(client, command, isGranted);
 
     private static void Make(string file)
     {

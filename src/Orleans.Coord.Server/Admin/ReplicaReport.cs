@@ -77,15 +77,17 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
     {
         bool isServing = replica.CanServe || replica.IsReadOnly;
         CoordStateMachine machine = replica.Machine;
+        // ZooKeeper's tools know a server without other members as standalone.
+        bool isAlone = replica.IsAlone || (settings.IsLone && machine.Ensemble.Members.Count() <= 1);
         return new ServerStatistics
         {
             IsServing = isServing,
             Mode = replica.IsReadOnly ? "read-only"
                 : !isServing ? "looking"
-                : replica.IsAlone ? "standalone"
+                : isAlone ? "standalone"
                 : replica.Raft.Role == Consensus.RaftRole.Leader ? "leader"
                 : replica.IsVoter ? "follower" : "observer",
-            PeerState = replica.IsAlone || !isServing ? null
+            PeerState = isAlone || !isServing ? null
                 : replica.IsReadOnly ? "looking - election"
                 : replica.Raft.Role == Consensus.RaftRole.Leader ? "leading - broadcast"
                 : replica.IsVoter ? "following - broadcast" : "observing - broadcast",
@@ -152,7 +154,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
         TickTimeMs = settings.TickTimeMs,
         MinSessionTimeoutMs = settings.MinTimeout,
         MaxSessionTimeoutMs = settings.MaxTimeout,
-        ServerId = settings.IsGrouped || settings.Members.Length > 0 ? settings.ReplicaId : 0,
+        ServerId = settings.HasMembers ? settings.ReplicaId : 0,
         Members = settings.Members,
         More = server.Configuration.More,
         Membership = server.Configuration.Membership,

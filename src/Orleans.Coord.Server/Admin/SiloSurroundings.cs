@@ -12,13 +12,13 @@ internal sealed record SiloSurroundings
     /// <summary>The counters of the links to other members; null without links.</summary>
     public Func<PeerCounters?> LinkCounters { get; init; } = () => null;
 
-    /// <inheritdoc cref="ISiloHost.GrainLinkDrops"/>
+    /// <inheritdoc cref="IMemberLinks.Drops"/>
     public Func<long?> GrainLinkDrops { get; init; } = () => null;
 
     /// <summary>How often a limit has refused an Orleans client.</summary>
     public Func<long> GrainRefusals { get; init; } = () => 0;
 
-    /// <inheritdoc cref="ISiloHost.IsInCluster"/>
+    /// <inheritdoc cref="SiloEnvironment.IsInCluster"/>
     public Func<bool?> IsInCluster { get; init; } = () => null;
 
     /// <summary>Whether the database with the data answers; null if the data are on this machine.</summary>

@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Grains.Placement;
 using Orleans.Networking.Shared;
 
 namespace Orleans.Coord.Server.Clustered;
@@ -14,12 +13,12 @@ namespace Orleans.Coord.Server.Clustered;
 /// </summary>
 internal static class OrleansDefaults
 {
-    private static readonly TimeSpan _probe = MembershipTimings.ProbeOf(ReplicaHomes.OwnSilo);
+    private static readonly TimeSpan _probe = MembershipTimings.Probe;
 
     /// <summary>Declares a silo dead after about eight seconds, as the program does.</summary>
     public static void AddMembershipTimings(IServiceCollection services)
     {
-        Add<ClusterMembershipOptions>(services, static options => MembershipTimings.Set(options, _probe));
+        Add<ClusterMembershipOptions>(services, MembershipTimings.Set);
         Add<ConnectionOptions>(services, MembershipTimings.Set);
 
         // Orleans stretches a probe up to four times, unless it has a maximum. Ours would contradict the application's

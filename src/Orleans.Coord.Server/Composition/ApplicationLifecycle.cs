@@ -2,18 +2,17 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Server.Owner;
 
 namespace Orleans.Coord.Server.Composition;
 
 /// <summary>
-/// Ties a <see cref="SiloComposition"/> to the stages of an application's Orleans. With <c>AddCoord</c> the replica
-/// exists before other silos may call it, and serves once the silo is active and its group has a quorum. The silo's
-/// start does not wait for that, because the others may start later. With <c>UseCoordCluster</c> Orleans needs the
-/// tree, so the replica serves before Orleans starts, and ends after it.
+/// Ties a <see cref="SiloComposition"/> to the stages of an application's Orleans. With disks, the replica serves
+/// before Orleans starts, and ends after it. A log in a store needs Orleans' providers and grains, so the silo takes
+/// part in it while it is active. The silo's start then never waits for an owner.
 /// </summary>
 internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISiloLifecycle>, IAsyncDisposable
 {
@@ -51,8 +50,6 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
     {
         CoordSilo.RequireNone(silo);
         LocalReplicas replicas = SiloOrleans.NewReplicas(description.Settings);
-        // Orleans reads the silo's name before the replica listens.
-        replicas.LinkPort = description.Settings.LinkPort;
         silo.Services
             .AddSingleton(services => new ApplicationLifecycle(services, description, replicas))
             .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static services => Of(services))
@@ -68,21 +65,20 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
         // Orleans writes its last word into the table in the stage after RuntimeInitialize.
         bool isFirst = Description.OrleansNeedsTree;
         observer.Subscribe(
-            "Orleans.Coord.Replica",
-            isFirst ? ServiceLifecycleStage.RuntimeInitialize - 1 : ServiceLifecycleStage.RuntimeGrainServices,
+            "Orleans.Coord.Replica", ServiceLifecycleStage.RuntimeInitialize - 1,
             cancelled => Task.Run(() => OpenAsync(isFirst, cancelled), cancelled), _ => DisposeAsync().AsTask());
         observer.Subscribe(
             "Orleans.Coord.Serving", ServiceLifecycleStage.Active,
             _ =>
             {
-                _run = isFirst ? _run : RunAsync(_silo!);
+                _run = isFirst ? _run : Task.Run(() => RunAsync(_silo!), CancellationToken.None);
                 return Task.CompletedTask;
             });
         // In the stage Active, stream providers release their leases through this silo's sessions. This is the next
         // stage to stop, and the last before Orleans waits for the grains' running calls.
         observer.Subscribe(
             "Orleans.Coord.Sessions", ServiceLifecycleStage.BecomeActive, static _ => Task.CompletedTask,
-            _ => isFirst ? _orleans.StopServingAsync() : CloseAsync());
+            _ => isFirst ? _orleans.StopAsync() : CloseAsync());
     }
 
     public async ValueTask DisposeAsync()
@@ -108,28 +104,10 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
             throw new CoordServerException(e.Message, e.InnerException ?? e);
         }
 
-        Warn();
         if (serves)
         {
             _run = RunAsync(_silo);
             await Serving.WaitAsync(cancelled);
-        }
-    }
-
-    private void Warn()
-    {
-        EndpointOptions own = _orleans.Ports;
-        IPAddress?[] addresses =
-            [own.AdvertisedIPAddress, own.SiloListeningEndpoint?.Address, own.GatewayListeningEndpoint?.Address];
-        if (!Description.OrleansNeedsTree && (Description.Security is not { Tls: null, Key: null }
-            || addresses.Any(static one => one is not null && !IPAddress.IsLoopback(one))))
-        {
-            OwnPorts(_logger, own.SiloPort, own.GatewayPort);
-        }
-
-        if (Description.Settings.IsGrouped && Description.IsInMemory)
-        {
-            OnlyInMemory(_logger);
         }
     }
 
@@ -139,12 +117,12 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
         {
             await TryServeAsync(silo);
             Exception failure = await silo.Failure.WaitAsync(_stop.Token);
-            Failed(_logger, failure);
+            (Description.OrleansNeedsTree ? (Action<ILogger, Exception>)Failed : OwnerLog.Failed)(_logger, failure);
             _failure.SetResult(failure);
-            // Clients move to other members at once, instead of waiting for answers that never come.
-            await _orleans.StopServingAsync();
-            await (silo.Root.Gateway?.StopAsync() ?? Task.CompletedTask);
-            if (Description.OrleansNeedsTree && Serving.IsCompletedSuccessfully && silo.Root.Replica.Pump.IsOnlyVoter())
+            // Clients move to other silos at once, instead of waiting for answers that never come.
+            await _orleans.StopAsync();
+            await (silo.Gateway?.StopAsync() ?? Task.CompletedTask);
+            if (Serving.IsCompletedSuccessfully && _orleans.Replica?.Pump.IsOnlyVoter() == true)
             {
                 _orleans.StopApplication();
             }
@@ -159,30 +137,31 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
     {
         try
         {
-            (long zxid, int znodes) = await silo.ServeAsync(_stop.Token);
-            Serves(_logger, Description.Settings.ReplicaId, znodes, zxid, silo.Root.Gateway?.EndPoint);
-            _serving.TrySetResult(silo.Root.Gateway?.EndPoint);
+            if (await silo.ServeAsync(_stop.Token) is var (zxid, znodes))
+            {
+                Serves(_logger, Description.Settings.ReplicaId, znodes, zxid, silo.Gateway?.EndPoint);
+            }
+
+            _serving.TrySetResult(silo.Gateway?.EndPoint);
         }
         catch (StartupException e)
         {
-            if (!silo.Failure.IsCompleted && !Description.OrleansNeedsTree)
+            if (e.InnerException is GatewayBindException && !Description.OrleansNeedsTree)
             {
-                // The replica still votes, serves grains, and may lead.
-                CannotServe(_logger, e);
-                await silo.StartAsync(silo.Root.Replica);
+                // The silo still serves grains, and may own the log.
+                OwnerLog.NoPort(_logger, e);
             }
 
-            _serving.TrySetException(new CoordServerException(e.Message, e));
+            _serving.TrySetException(new CoordServerException(e.Message, e.InnerException ?? e));
         }
     }
 
-    // Runs while other silos can still be called, so that a leader can name its successor and clients can move to other
-    // members.
+    // Runs while other silos can still be called, so that this one can hand over and clients can move to others.
     private async Task CloseAsync()
     {
         await _stop.CancelAsync();
         await _run;
-        await (_silo?.CloseAsync() ?? Task.CompletedTask);
+        await (_silo?.CloseClientsAsync() ?? Task.CompletedTask);
     }
 
     [LoggerMessage(
@@ -191,28 +170,10 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
     private static partial void Serves(ILogger logger, int id, int znodes, long zxid, IPEndPoint? clients);
 
     [LoggerMessage(
-        432, LogLevel.Error,
-        "The replica of this silo serves no clients, because a port is not available. Choose another one")]
-    private static partial void CannotServe(ILogger logger, Exception error);
-
-    [LoggerMessage(
         433, LogLevel.Critical,
         "The replica of this silo had to stop. The silo continues with the other members, or stops if it was its "
         + "Cluster's only voter. Fix the cause, and restart the silo")]
     private static partial void Failed(ILogger logger, Exception error);
-
-    [LoggerMessage(
-        434, LogLevel.Warning,
-        "Anybody who can connect to Orleans' ports {SiloPort} and {ClientPort} can use the znodes through grains, "
-        + "and can end this process. These ports belong to the application. Neither PeerTls nor the ensemble's key "
-        + "protects them. Call UseTls on the silo, or use a firewall")]
-    private static partial void OwnPorts(ILogger logger, int siloPort, int clientPort);
-
-    [LoggerMessage(
-        435, LogLevel.Warning,
-        "The replica of this silo keeps its data only in memory. Its group refuses it after a restart, so a rolling "
-        + "restart stops the group and loses the tree. Set CoordSiloOptions.DataDirectory, except in tests")]
-    private static partial void OnlyInMemory(ILogger logger);
 
     [LoggerMessage(
         1270, LogLevel.Warning,
@@ -225,15 +186,8 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
         IServiceProvider services, SiloDescription description, LocalReplicas replicas)
         : SiloOrleans(description, replicas)
     {
-        public EndpointOptions Ports => services.GetRequiredService<IOptions<EndpointOptions>>().Value;
-
-        protected override (IPAddress Address, int SiloPort, int GatewayPort) Endpoints =>
-            (Ports.AdvertisedIPAddress ?? IPAddress.Loopback, Ports.SiloPort, Ports.GatewayPort);
+        public override Task<IServiceProvider> Started => Task.FromResult(services);
 
         public void StopApplication() => services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
-
-        public override void Prepare() => Links.Follow(services);
-
-        public override void Start() => Links.Joined(services, Replica!);
     }
 }

@@ -11,10 +11,11 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Server.Composition;
 
 /// <summary>
-/// The links of <c>Coord:Cluster</c> and <c>Coord:Members</c>, which list the first members with their addresses. Later
-/// changes come from the group's log.
+/// The root group's links. <c>Coord:Cluster</c> lists the first members with their addresses, and later changes come
+/// from the group's log.
 /// </summary>
-internal sealed class ListedLinks(SiloDescription description, Members members, ILoggerFactory loggers) : MemberLinks
+internal sealed class ListedLinks(SiloDescription description, Members members, ILoggerFactory loggers)
+    : IMemberLinks, IAsyncDisposable
 {
     // The root, /zookeeper, and its children config and quota.
     private const int EmptyTreeZnodes = 4;
@@ -24,19 +25,22 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
     private TcpPeerTransport? _links;
     private Task _agreeing = Task.CompletedTask;
 
-    public override PeerCounters? Counters => _links?.Counters;
+    public IReadOnlyList<ReplicaId> Voters => _settings.Join ? [] : [.. members.ById.Keys];
 
-    public override bool? IsLinkedTo(ReplicaId member) => _links?.IsLinkedTo(member);
+    public PeerCounters? Counters => _links?.Counters;
 
-    public override bool Hears(ReplicaId member) => _links?.Hears(member) == true;
+    public bool? IsLinkedTo(ReplicaId member) => _links?.IsLinkedTo(member);
 
-    public override ReplicaOptions Complete(ReplicaOptions options) => options with
+    public bool Hears(ReplicaId member) => _links?.Hears(member) == true;
+
+    public ReplicaOptions Complete(ReplicaOptions options) => options with
     {
+        HasGrid = description.CarriesNamespaces,
         FirstMembers = options.Voters.Count == 0 ? null : members.TextOf(options.Voters),
         Peers = members.Others(_settings.Replica),
     };
 
-    public override IPeerTransport Open(ReplicaHost replica, PeerMemory memory, Beginning beginning)
+    public IPeerTransport Open(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
         DnsEndPoint own = members.AddressOf(_settings.Replica);
         IPAddress address = PeerSecurity.IsLoopback(own.Host)
@@ -70,13 +74,13 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
             loggers);
     }
 
-    public override Task StartAsync(ReplicaHost replica)
+    /// <exception cref="StartupException">The port for members is not available.</exception>
+    public void Start(ReplicaHost replica)
     {
         try
         {
             _links!.Start(replica.Pump);
             _agreeing = KeepAddressesAsync(replica, _links);
-            return Task.CompletedTask;
         }
         catch (PeerBindException e)
         {
@@ -84,17 +88,11 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
         }
     }
 
-    public override async ValueTask StopAsync()
+    public async ValueTask DisposeAsync()
     {
         await _stop.CancelAsync();
         await _agreeing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await (_links?.DisposeAsync() ?? default);
-    }
-
-    public override async ValueTask DisposeAsync()
-    {
-        await StopAsync();
-        await base.DisposeAsync();
     }
 
     // Waits for a turn. A replica that does not answer counts as used, which changes nothing.

@@ -4,19 +4,16 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Grains.Clustering;
-using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Clustered;
-using Orleans.Coord.Server.Silo;
-using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.Server.Composition;
 
 /// <summary>
-/// The Orleans that the program builds and starts itself, and starts again if the cluster drops it. A replica with a
-/// disk outlives it: it serves ZooKeeper clients before the silo has joined its cluster, and while it joins again.
+/// The Orleans that the program builds and starts itself. A replica with a disk outlives it: that replica serves
+/// ZooKeeper clients before the silo has joined its cluster, and while the silo joins again after it was dropped.
 /// </summary>
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "StopAsync disposes the source.")]
 internal sealed partial class OwnOrleans : SiloOrleans
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(5);
@@ -25,13 +22,13 @@ internal sealed partial class OwnOrleans : SiloOrleans
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop;
-    private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<IServiceProvider> _started =
+        new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     // The ports for other silos and for Orleans clients. They are chosen when the cluster is joined, unless the
     // settings name them.
     private int _siloPort;
     private int _gatewayPort;
-    private int _attempts;
     private Task<IHost>? _built;
     private Task _services = Task.CompletedTask;
     private IHost? _host;
@@ -50,91 +47,62 @@ internal sealed partial class OwnOrleans : SiloOrleans
 
     public override bool? IsInCluster => _host is not null;
 
-    public override Task Started => _started.Task;
-
-    protected override (IPAddress Address, int SiloPort, int GatewayPort) Endpoints =>
-        (IPAddress.Parse(Settings.SiloAddress), _siloPort, _gatewayPort);
+    public override Task<IServiceProvider> Started => _started.Task;
 
     // Most of Orleans' start is the creation of its services. They open no port and join nothing yet.
-    public override void Prepare()
+    public override void Prepare(SiloDescription settled)
     {
-        if (_host is null)
-        {
-            Task<IHost> built = _built = Task.Run(Build);
-            _services = Task.Run(async () => (await built).Services.GetServices<IHostedService>());
-        }
+        base.Prepare(settled);
+        Task<IHost> built = _built = Task.Run(Build);
+        _services = Task.Run(async () => (await built).Services.GetServices<IHostedService>());
     }
 
-    public override void Start() => _staying = Task.Run(() => StayAsync(Replica!));
+    public override void Start() => _staying = Task.Run(StayAsync);
 
-    public override async Task StopServingAsync()
+    public override async Task StopAsync()
     {
-        await base.StopServingAsync();
+        await base.StopAsync();
         await _stop.CancelAsync();
         await _staying;
-        if (Description.OrleansNeedsTree)
-        {
-            // Orleans says that it leaves in the tree, so the replica must still run.
-            await StopOrleansAsync();
-        }
-    }
-
-    public override async ValueTask DisposeAsync()
-    {
-        await StopOrleansAsync();
-        _stop.Dispose();
-        await base.DisposeAsync();
-    }
-
-    /// <summary>Joins the cluster, unless the silo is in it, and returns Orleans' services.</summary>
-    /// <exception cref="StartupException">It cannot be joined.</exception>
-    public async Task<IServiceProvider> JoinAsync()
-    {
-        while (_host is null)
-        {
-            await (_database?.UntilItAnswersAsync(JoinOnceAsync, _stop.Token) ?? JoinOnceAsync());
-        }
-
-        return _host.Services;
-    }
-
-    private async Task StopOrleansAsync()
-    {
         if (Interlocked.Exchange(ref _host, null) is { } host)
         {
             await host.StopAsync();
             host.Dispose();
         }
+
+        _stop.Dispose();
+    }
+
+    /// <exception cref="StartupException">The cluster cannot be joined.</exception>
+    private async Task JoinAsync()
+    {
+        while (_host is null)
+        {
+            await (_database?.UntilItAnswersAsync(JoinOnceAsync, _stop.Token) ?? JoinOnceAsync());
+        }
     }
 
     // Joins the cluster, and again whenever Orleans drops this silo. The replica serves ZooKeeper clients meanwhile.
-    private async Task StayAsync(ReplicaHost replica)
+    private async Task StayAsync()
     {
         try
         {
-            if (Description.OrleansNeedsTree)
-            {
-                // A replica that its group refuses must not offer grains.
-                await replica.Pump.Serving.WaitAsync(_stop.Token);
-            }
-
+            // A replica that its group refuses must not offer grains.
+            await (Replica?.Pump.Serving.WaitAsync(_stop.Token) ?? Task.CompletedTask);
             try
             {
                 await JoinAsync();
             }
-            catch (StartupException) when (
-                (_attempts > 1 || Description.OrleansNeedsTree) && replica.Pump.Serving.IsCompleted)
+            catch (StartupException) when (Replica is not null && !Settings.IsLone)
             {
-                // The start is over. A database that comes back broken would otherwise end all silos at once.
+                // The replica serves without Orleans, and its group may need it for a majority.
                 await RejoinAsync();
             }
 
-            _started.SetResult();
+            _started.SetResult(_host!.Services);
             while (true)
             {
-                Links.Joined(_host!.Services, replica);
-                await _host.Services.GetRequiredService<OrleansEnd>().Dropped.WaitAsync(_stop.Token);
-                await Links.LeftAsync();
+                await _host!.Services.GetRequiredService<OrleansEnd>().Dropped.WaitAsync(_stop.Token);
                 using (IHost old = Interlocked.Exchange(ref _host, null))
                 {
                     await DiscardAsync(old.StopAsync);
@@ -205,13 +173,11 @@ internal sealed partial class OwnOrleans : SiloOrleans
     // Leaves _host empty if Orleans drops this silo before it has joined.
     private async Task JoinOnceAsync()
     {
-        _attempts++;
         await (_database?.CheckAsync().WaitAsync(_stop.Token) ?? Task.CompletedTask);
         IHost host = Interlocked.Exchange(ref _built, null) is { } built ? await built : Build();
 
         // If a service cannot be created, the start below fails in the same way, and reports it.
         await _services.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        Links.Follow(host.Services);
         Task dropped = host.Services.GetRequiredService<OrleansEnd>().Dropped;
         using var attempt = new CancellationTokenSource();
         // A cancelled start logs stack traces, so it gets some time to finish.
@@ -221,13 +187,11 @@ internal sealed partial class OwnOrleans : SiloOrleans
             host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication);
         try
         {
-            var table = host.Services.GetRequiredService<LivenessTable>();
-            if (_database is not null)
+            if (_database is not null || PeerSecurity.IsLoopback(Settings.SiloAddress))
             {
-                await table.DeclareEndedAsync(_stop.Token);
+                // Such a silo has other ports at each start, so Orleans does not recognise its predecessor.
+                await host.Services.GetRequiredService<LivenessTable>().DeclareEndedAsync(_stop.Token);
             }
-
-            await Links.BeforeJoinAsync(table.Stored, _stop.Token);
 
             // On a busy machine, starting Orleans only to stop it again takes longer than a stop may.
             _stop.Token.ThrowIfCancellationRequested();
@@ -282,18 +246,22 @@ internal sealed partial class OwnOrleans : SiloOrleans
         builder.Services.AddSingleton(_loggers).AddSingleton<SiloOrleans>(this);
         // The silo belongs to this program and ends with it, so Orleans must not handle signals.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-        var end = new OrleansEnd(_loggers, canRejoin: Description.Homes == ReplicaHomes.OwnSilo);
+        var end = new OrleansEnd(_loggers, canRejoin: _database is null);
         builder.Services.AddSingleton(end).AddSingleton<IFatalErrorHandler>(end);
-        Replicas.LinkPort = Links.Port;
         builder.UseOrleans(silo =>
         {
             silo.Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = Settings.ClusterId)
                 .Configure<EndpointOptions>(ConfigureEndpoints)
-                .UseCoordMembershipTimings(Description.Homes);
+                .UseCoordMembershipTimings();
             OrleansDefaults.AddKeepAlive(silo.Services);
-            if (!Description.OrleansNeedsTree)
+            if (_database is null)
             {
-                UseOutsideTable(silo);
+                silo.NameAfter(Replicas);
+            }
+            else
+            {
+                _database.Configure(silo.Configure<SiloConnectionOptions>(ProtectPorts));
+                LivenessTable.Use(silo.Services, _ => _loggers);
             }
 
             SiloServices.Add(silo, Description, Replicas, _ => _loggers);
@@ -312,19 +280,6 @@ internal sealed partial class OwnOrleans : SiloOrleans
         else if (Description.Security.Key is { } key)
         {
             new OrleansTls(key.Certificates).ProtectSilos(connections);
-        }
-    }
-
-    private void UseOutsideTable(ISiloBuilder silo)
-    {
-        silo.Configure<SiloConnectionOptions>(ProtectPorts);
-        if (_database is null)
-        {
-            silo.UseFileClustering(Settings.ClusterFolder);
-        }
-        else
-        {
-            _database.Configure(silo);
         }
     }
 

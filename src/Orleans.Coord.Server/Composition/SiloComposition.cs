@@ -1,34 +1,27 @@
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Silo;
-using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Server.Composition;
 
 /// <summary>
-/// Opens, serves and stops a silo, however it was started: the replica of the root group, its links to the other
-/// members, and its Orleans, in which the grid runs.
+/// Opens, serves and stops a silo, however it was started. A silo has two parts, which its description chooses: the
+/// place of its log, and its Orleans. This class calls them in the right order.
 /// </summary>
-internal sealed class SiloComposition : ISiloHost
+internal sealed class SiloComposition : IAsyncDisposable
 {
-    private readonly MemberLinks _links;
-    private readonly CancellationTokenSource _stop = new();
-    private readonly Lazy<Task> _closing;
+    private readonly ILogPlace _log;
     private readonly Lazy<Task> _disposal;
     private readonly Task<Exception> _orleansFailure;
-    private RunningSilo? _root;
-    private Task _comparing = Task.CompletedTask;
 
-    private SiloComposition(SiloDescription description, MemberLinks links, SiloOrleans? orleans)
+    private SiloComposition(SiloDescription description, ILogPlace log, SiloOrleans? orleans)
     {
-        (Description, _links, Grains) = (description, links, orleans);
+        (Description, _log, Grains) = (description, log, orleans);
         _orleansFailure = orleans?.Failure ?? new TaskCompletionSource<Exception>().Task;
-        _closing = new(CloseOnceAsync);
         _disposal = new(DisposeOnceAsync);
-        orleans?.Attach(description, links);
     }
 
     /// <summary>What the silo is, with its id.</summary>
@@ -37,30 +30,20 @@ internal sealed class SiloComposition : ISiloHost
     /// <summary>The Orleans in which its grains run; null if it has none.</summary>
     public SiloOrleans? Grains { get; }
 
-    /// <summary>The replica of the root group, and its gateway.</summary>
-    public RunningSilo Root => _root!;
+    /// <inheritdoc cref="ILogPlace.Replica"/>
+    public RunningSilo? Replica => _log.Replica;
 
-    /// <summary>Completes with the reason if the replica or Orleans has to stop by itself.</summary>
-    public Task<Exception> Failure => field ??= Task.WhenAny(Root.Failure, _orleansFailure).Unwrap();
+    /// <summary>The replica of a silo with a disk, which always has one.</summary>
+    public RunningSilo Root => Replica ?? throw new InvalidOperationException("Another silo owns the log.");
+
+    /// <inheritdoc cref="ILogPlace.Gateway"/>
+    public GatewayServer? Gateway => _log.Gateway;
+
+    /// <summary>Completes with the reason if the log or Orleans has to stop by itself.</summary>
+    public Task<Exception> Failure => field ??= Task.WhenAny(_log.Failure, _orleansFailure).Unwrap();
 
     /// <summary>Completes when Orleans has joined its cluster too. That can be long after the replica serves.</summary>
     public Task Started => Grains?.Started ?? Task.CompletedTask;
-
-    IReadOnlyList<ReplicaId> ISiloHost.Voters => Description.Voters;
-
-    EnsembleCertificate? ISiloHost.Key => Description.Security.KeyCertificate;
-
-    PeerCounters? ISiloHost.LinkCounters => _links.Counters;
-
-    long? ISiloHost.GrainLinkDrops => _links.GrainLinkDrops;
-
-    long ISiloHost.GrainRefusals => Grains?.Replicas.Refusals.Count ?? 0;
-
-    bool? ISiloHost.IsStorageAnswering => _links.IsStorageAnswering;
-
-    bool? ISiloHost.IsInCluster => Grains?.IsInCluster;
-
-    Task<Exception> ISiloHost.Failure => _orleansFailure;
 
     /// <summary>Settles the silo's id, takes ownership of its data, and recovers the replica from them.</summary>
     /// <param name="wanted">What the silo is to be.</param>
@@ -72,14 +55,22 @@ internal sealed class SiloComposition : ISiloHost
         SiloDescription wanted, ILoggerFactory loggers, SiloOrleans? application = null,
         CancellationToken cancelled = default)
     {
-        ILogger log = loggers.CreateLogger("Orleans.Coord.Silo");
+        ILogger logger = loggers.CreateLogger("Orleans.Coord.Silo");
         SiloComposition? silo = null;
         try
         {
-            SiloDescription description = await wanted.SettleAsync(log, cancelled);
-            (MemberLinks links, SiloOrleans? orleans) = description.NewParts(application, loggers, cancelled);
-            silo = new SiloComposition(description, links, orleans);
-            await silo.OpenRootAsync(loggers, log, cancelled);
+            SiloDescription description = await wanted.SettleAsync(logger, cancelled);
+            SiloLog.Starts(logger, description.Title, description.PlaceOfData);
+            StartWarnings.OfSettings(logger, description);
+            (ILogPlace log, SiloOrleans? orleans) = description.NewParts(application, loggers, cancelled);
+            silo = new SiloComposition(description, log, orleans);
+            orleans?.Prepare(description);
+            await log.OpenAsync();
+            if (log.Replica is { } root)
+            {
+                orleans?.Publish(root);
+            }
+
             return silo;
         }
         catch (Exception e)
@@ -95,125 +86,38 @@ internal sealed class SiloComposition : ISiloHost
         }
     }
 
-    /// <inheritdoc cref="RunningSilo.ServeAsync"/>
-    public async Task<(long Zxid, int Znodes)> ServeAsync(CancellationToken cancelled)
+    /// <summary>Opens the ports, starts Orleans, and returns when clients are served.</summary>
+    /// <returns>The newest zxid and the number of znodes, if this silo keeps a tree of its own.</returns>
+    /// <exception cref="StartupException">A port is not available, or a part has failed.</exception>
+    /// <exception cref="OperationCanceledException">It was stopped before it could serve.</exception>
+    public async Task<(long Zxid, int Znodes)?> ServeAsync(CancellationToken cancelled)
     {
-        Task<(long Zxid, int Znodes)> serving = Root.ServeAsync(cancelled);
-        if (Description.Settings is { ReplaceLostMember: true, Join: false }
-            && await IsLostFounderAsync(serving, cancelled))
-        {
-            serving.Ignore();
-            await CloseAsync();
-            Wal.DirectoryOwner.Release(Description.Storage!.Path, Description.Storage.Disk);
-            throw new StartupException(
-                "This silo began with an empty directory while no other member answered. Now they do, and they know "
-                + $"member {Description.Settings.ReplicaId} with other data. If its disk is not mounted, mount it. "
-                + "Otherwise start this silo again, and it replaces that member.");
-        }
-
-        return await serving;
-    }
-
-    /// <summary>Links the replica to the others, and lets Orleans start. <see cref="ServeAsync"/> does that.</summary>
-    public async Task StartAsync(ReplicaHost replica)
-    {
-        await _links.StartAsync(replica);
+        await _log.StartAsync(cancelled);
         Grains?.Start();
+        using var attempt = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        Task<(long Zxid, int Znodes)?> serving = _log.ServeAsync(attempt.Token);
+        if (await Task.WhenAny(serving, _orleansFailure) == serving)
+        {
+            return await serving;
+        }
+
+        await attempt.CancelAsync();
+        await ((Task)serving).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Exception failure = await _orleansFailure;
+        throw new StartupException(failure.Message, failure);
     }
 
-    /// <summary>Hands leadership over, closes the clients' connections, and releases the data.</summary>
-    public Task CloseAsync() => _closing.Value;
+    /// <inheritdoc cref="ILogPlace.CloseClientsAsync"/>
+    public Task CloseClientsAsync() => _log.CloseClientsAsync();
 
-    /// <summary>Closes the silo, and then its links and its own Orleans.</summary>
+    /// <summary>Closes the clients' connections, stops the silo's own Orleans, and releases the data.</summary>
     public ValueTask DisposeAsync() => new(_disposal.Value);
-
-    bool? ISiloHost.IsLinkedTo(ReplicaId member) => _links.IsLinkedTo(member);
-
-    ReplicaOptions ISiloHost.Complete(ReplicaOptions options) =>
-        _links.Complete(options with { HasGrid = Description.CarriesNamespaces });
-
-    IPeerTransport? ISiloHost.OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
-    {
-        IPeerTransport? transport = _links.Open(replica, memory, beginning);
-        Grains?.Prepare();
-        return transport;
-    }
-
-    async ValueTask ISiloHost.StopAsync()
-    {
-        await (Grains?.StopServingAsync() ?? Task.CompletedTask);
-        await _links.StopAsync();
-    }
-
-    private async Task OpenRootAsync(ILoggerFactory loggers, ILogger log, CancellationToken cancelled)
-    {
-        CoordSettings settings = Description.Settings;
-        bool isInMemory = Description.IsInMemory;
-        SiloLog.Starts(log, Description.Title, isInMemory ? "memory" : Path.GetFullPath(settings.DataDirectory));
-        StartWarnings.OfSettings(log, Description);
-        if (Description.Database is { } database)
-        {
-            await database.UntilItAnswersAsync(
-                () => ReplicaClaim.RequireSameStorageAsync(settings, database).WaitAsync(cancelled), cancelled);
-        }
-
-        ReplicaStorage storage = await _links.OpenStorageAsync() ?? Description.Storage!;
-        if (!isInMemory)
-        {
-            ReplicaClaim.RememberStorage(settings);
-        }
-
-        _root = RunningSilo.Open(settings, this, loggers, storage, Description.Environment);
-        Grains?.Publish(_root);
-        StartWarnings.OfData(log, settings, _root);
-        _ = _root.Removed.ContinueWith(_ => SiloLog.Removed(log), TaskScheduler.Default);
-        _comparing = Description.Bootstrap?.CompareListsAsync(Description.Name, log, _stop.Token) ?? _comparing;
-        if (await _root.IsMemberAsync())
-        {
-            return;
-        }
-
-        if (Description.JoinsByItself)
-        {
-            SiloLog.JoinsByItself(log);
-        }
-        else
-        {
-            SiloLog.WaitsToBeAdded(log, settings.ReplicaId);
-        }
-    }
-
-    // Only a directory without any entry may give up its id by itself.
-    private async Task<bool> IsLostFounderAsync(Task serving, CancellationToken cancelled)
-    {
-        ReplicaHost replica = Root.Replica;
-        while (await Task.WhenAny(serving, Task.Delay(1000, CancellationToken.None)) != serving && IsEmpty())
-        {
-            Task<bool> isTaken =
-                Description.Bootstrap!.IsTakenAsync(Description.Name, replica.Directory.Incarnation, cancelled);
-            if (await Task.WhenAny(serving, isTaken) != serving && await isTaken && IsEmpty())
-            {
-                return true;
-            }
-        }
-
-        return false;
-
-        bool IsEmpty() => replica.Directory.Log.LastIndex.Value == 0 && replica.Directory.Snapshots.Latest is null;
-    }
-
-    private async Task CloseOnceAsync()
-    {
-        await _stop.CancelAsync();
-        await _comparing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await (_root?.DisposeAsync() ?? default);
-    }
 
     private async Task DisposeOnceAsync()
     {
-        await CloseAsync();
-        await _links.DisposeAsync();
-        await (Grains?.DisposeAsync() ?? default);
-        _stop.Dispose();
+        await _log.CloseClientsAsync();
+        // Orleans says in the tree that it leaves, so the replica must still run.
+        await (Grains?.StopAsync() ?? Task.CompletedTask);
+        await _log.DisposeAsync();
     }
 }

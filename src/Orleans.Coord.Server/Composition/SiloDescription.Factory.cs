@@ -1,94 +1,103 @@
 using System.Net;
+using System.Security.Cryptography;
+using System.Text;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Owner;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Composition;
 
-// The one place that tells the modes apart.
+// What follows from each way to run.
 internal sealed partial record SiloDescription
 {
-    // Whether other silos may join this one's Orleans cluster, or it theirs.
-    private bool MayHaveCompany => Owner == OrleansOwner.Application || Settings.IsGrouped || Settings.HasCluster
-        || Database is not null || !string.IsNullOrWhiteSpace(Settings.ClusterDirectory);
-
     /// <summary>Describes the silo that some settings ask for.</summary>
     /// <param name="given">Checked settings.</param>
     /// <param name="environment">What the silo is part of; null for a program of its own.</param>
     /// <param name="storage">Where the data are; null for the place that the settings name.</param>
     /// <param name="database">The database that the settings name.</param>
+    /// <param name="way">How the silo was started; by default as the program <c>coord</c>.</param>
     /// <exception cref="StartupException">The settings do not fit together, or a key cannot be used.</exception>
     public static SiloDescription Of(
         CoordSettings given, SiloEnvironment? environment = null, ReplicaStorage? storage = null,
-        IClusterDatabase? database = null)
+        IClusterDatabase? database = null, Ways way = Ways.None)
     {
         environment ??= new();
-        OrleansOwner owner = Hosts.Choose(given) == Hosts.Standalone ? OrleansOwner.None
-            : environment.IsEmbedded ? OrleansOwner.Application
-            : OrleansOwner.Silo;
-        ClusterBootstrap? bootstrap = given.HasCluster ? new(given, environment.HasClientAddress) : null;
-        CoordSettings settings = bootstrap?.Settings ?? given;
-        Members? members = Members.Parse(settings);
+        way = way == Ways.None ? WaysToRun.OfProgram(given) : way;
+        WaysToRun.Check(way, given, environment.HasGateway);
+        if (storage is null && way != Ways.AddCoord)
+        {
+            StoreMark.RequireSamePlace(given);
+        }
+
+        CoordSettings listed = way == Ways.Program && !given.HasList ? ClusterList.OfOne(given) : given;
+        ClusterBootstrap? bootstrap =
+            listed.HasList ? new(listed, environment.HasClientAddress || listed.IsLone) : null;
+        CoordSettings settings = bootstrap?.Settings ?? listed;
+        PeerSecurity security = SecurityOf(settings, way);
         var description = new SiloDescription
         {
-            Settings = owner == OrleansOwner.Application ? ForApplication(settings, environment) : settings,
-            Environment = environment,
-            Owner = owner,
-            Name = owner == OrleansOwner.None || Setting.Named(nameof(given.EnsembleName)).IsChanged(given)
+            Way = way,
+            Settings = way.IsIn(Ways.UseCoordCluster | Ways.KeepClustering)
+                ? ForApplication(settings, environment)
+                : settings,
+            Environment = environment with { Key = security.KeyCertificate },
+            Name = way.IsIn(Ways.NoOrleans) || Setting.Named(nameof(given.EnsembleName)).IsChanged(given)
                 ? settings.EnsembleName
-                : SiloLinks.NameOf(settings.ClusterId),
-            Security = SecurityOf(settings, owner, members),
-            Storage = settings.IsInGrainStorage ? null
+                : NameOf(settings.ClusterId),
+            Security = security,
+            Warning = security.Warning,
+            Storage = way.IsIn(Ways.Store) ? null
                 : storage ?? new ReplicaStorage(new NativeDisk(), Path.GetFullPath(settings.DataDirectory)),
+            GrainStorage = way == Ways.ProgramWithStore ? IClusterDatabase.ProviderName : null,
             Bootstrap = bootstrap,
-            Members = members,
             Database = database,
+            GrainClientAddress = ListenAddress.ForSilos(settings),
         };
-        return description.WithPorts() with { Unused = [.. description.FindUnused(given)] };
+        return way == Ways.ProgramWithStore ? description.WithPortForKeylessClients() : description;
     }
 
-    /// <summary>Makes the parts of a silo whose id is settled: its links, and its Orleans if it has one.</summary>
+    /// <summary>Makes the parts of a silo whose id is settled: the place of its log, and its Orleans.</summary>
     /// <param name="application">The application's Orleans; null if there is none.</param>
     /// <param name="loggers">For both.</param>
     /// <param name="cancelled">Ends the waiting for a database or for other silos.</param>
-    public (MemberLinks Links, SiloOrleans? Orleans) NewParts(
+    public (ILogPlace Log, SiloOrleans? Orleans) NewParts(
         SiloOrleans? application, ILoggerFactory loggers, CancellationToken cancelled)
     {
-        OwnOrleans? own = Owner == OrleansOwner.Silo ? new(this, loggers, cancelled) : null;
-        MemberLinks links = Members is not null ? new ListedLinks(this, Members, loggers)
-            : Storage is null ? new StoredReplicas(this, own!, loggers)
-            : Owner != OrleansOwner.None && MayHaveCompany ? new VoterLinks(this, loggers)
-            : new MemberLinks();
-        return (links, own ?? application);
+        SiloOrleans? orleans = HasOwnOrleans ? new OwnOrleans(this, loggers, cancelled) : application;
+        return (Storage is null ? new StoreLog(this, orleans!, loggers) : new DiskLog(this, orleans, loggers), orleans);
     }
+
+    // A group's name has fewer characters and less room than Orleans allows for a cluster's.
+    private static string NameOf(string cluster) =>
+        cluster.Length <= 64 && cluster.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')
+            ? cluster
+            : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(cluster)));
 
     private static CoordSettings ForApplication(CoordSettings settings, SiloEnvironment environment) => settings with
     {
-        // The silo's name contains this port, so the port must be known before anything listens.
-        LinkPort = settings.IsGrouped && settings.LinkPort == 0 ? FreePorts.Find() : settings.LinkPort,
         // The heap is the application's. Namespaces get only what it has given to us.
         NamespaceMemoryBytes = settings is { NamespaceMemoryBytes: 0, MemoryBytes: 0 } ? 1
             : settings.NamespaceMemoryBytes,
         ClientAddress = environment.HasGateway ? settings.ClientAddress : "localhost",
     };
 
-    private static PeerSecurity SecurityOf(CoordSettings settings, OrleansOwner owner, Members? members) =>
-        members is not null ? PeerSecurity.OfMembers(settings, members.AddressOf(settings.Replica))
-        : owner == OrleansOwner.Silo ? PeerSecurity.OfSilos(settings, "the ports for other silos")
-        : settings.IsGrouped || settings.HasCluster ? PeerSecurity.OfSilos(settings, "the port for the other replicas")
+    // A server without links has no port to protect. Its key only lets the key's holder log in.
+    private static PeerSecurity SecurityOf(CoordSettings settings, Ways way) =>
+        settings.HasMembers ? PeerSecurity.OfMembers(settings, ClusterList.Of(settings).Own!)
+        : way == Ways.ProgramWithStore || PeerSecurity.IsChosen(settings)
+            ? PeerSecurity.OfSilos(settings, "the ports for other silos")
         : new PeerSecurity(null, null, null);
 
-    private SiloDescription WithPorts()
+    // These Orleans clients find the silos in the database, and do not have the key. So it cannot protect their port.
+    private SiloDescription WithPortForKeylessClients()
     {
-        if (Owner != OrleansOwner.Silo)
+        if (Security.Key is null || PeerSecurity.IsLoopback(Settings.SiloAddress))
         {
-            return this with { Warning = Security.Warning };
+            return this;
         }
 
-        // Only the Orleans clients of Coord:Cluster have the key. Elsewhere it cannot protect their port.
-        bool isOnLoopback = PeerSecurity.IsLoopback(Settings.SiloAddress);
-        bool isUnprotected = Security.Key is not null && !isOnLoopback && !Settings.HasCluster;
         string aboutClients = Settings.TrustNetwork
             ? "There is no authentication on the port for Orleans clients, because Coord:TrustNetwork is set. The "
                 + "ensemble's key protects only the ports for other silos. To protect all ports, set Coord:PeerTls, "
@@ -97,41 +106,8 @@ internal sealed partial record SiloDescription
                 + "port. To admit others, set Coord:PeerTls instead of the key. ZooKeeper clients are not affected.";
         return this with
         {
-            GrainClientAddress =
-                isUnprotected && !Settings.TrustNetwork ? IPAddress.Loopback : ListenAddress.ForSilos(Settings),
-            Warning = !MayHaveCompany && isOnLoopback ? null
-                : isUnprotected ? $"{aboutClients} {Security.Warning}".TrimEnd()
-                : Security.Warning,
+            GrainClientAddress = Settings.TrustNetwork ? GrainClientAddress : IPAddress.Loopback,
+            Warning = $"{aboutClients} {Security.Warning}".TrimEnd(),
         };
-    }
-
-    // A setting that names a group is refused where it has no effect, because the silo would serve alone beside that
-    // group. These do no such harm, and released programs have them.
-    private IEnumerable<(string Name, string Reason)> FindUnused(CoordSettings given)
-    {
-        bool hasLinks = given.IsGrouped || given.HasCluster || Members is not null;
-        const string NoLinks = "This silo has no other members: neither Cluster, Members nor Voters is set.";
-        (bool Applies, string Reason, string[] Names)[] rules =
-        [
-            (
-                !hasLinks && Owner != OrleansOwner.Silo, NoLinks,
-                ["EnsembleKey", "EnsembleKeyFile", "PeerTls", "TrustNetwork", "SiloAddress"]),
-            (!hasLinks, NoLinks, ["LinkPort", "RemoveObserversAfterMs"]),
-            (Database is not null, "The silos find each other in Coord:Database.", ["ClusterDirectory"]),
-            (
-                Storage is null, "With Storage=GrainStorage, a silo has no namespaces and no port for replicas.",
-                ["Zone", "NamespaceMemoryBytes", "NamespacePortOffset", "HealAfterMs", "LinkPort"]),
-            (
-                Environment.IsEmbedded, "Only the program coord exports. Configure OpenTelemetry in the application.",
-                ["OtlpEndpoint"]),
-            (
-                !Environment.HasGateway, "This silo has no ClientPort.",
-                ["ClientAddress", "ClientTls", "FourLetterWords", "MaxConnectsPerSecond"]),
-        ];
-        return (from rule in rules
-                where rule.Applies
-                from setting in Setting.All
-                where rule.Names.Contains(setting.Path.Split(':')[0]) && setting.IsChanged(given)
-                select (setting.Path, rule.Reason)).DistinctBy(static unused => unused.Path);
     }
 }

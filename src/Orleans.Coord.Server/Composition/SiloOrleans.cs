@@ -1,5 +1,3 @@
-using System.Globalization;
-using System.Net;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Server.Silo;
@@ -7,12 +5,13 @@ using Orleans.Coord.Server.Silo;
 namespace Orleans.Coord.Server.Composition;
 
 /// <summary>
-/// The Orleans of a silo, as its replica sees it. Orleans makes its services before the silo has its id and its
-/// replica, so those services find both here.
+/// The Orleans of a silo: the program's own, or an application's. Orleans makes its services before the silo has its id
+/// and its replica, so those services find both here.
 /// </summary>
 /// <param name="description">What the silo is; its id need not be settled.</param>
 /// <param name="replicas">Where the grains find the replica.</param>
-internal abstract class SiloOrleans(SiloDescription description, LocalReplicas replicas) : IAsyncDisposable
+[System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "The source has no timer.")]
+internal abstract class SiloOrleans(SiloDescription description, LocalReplicas replicas)
 {
     private readonly CancellationTokenSource _replicaEnds = new();
     private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -21,26 +20,20 @@ internal abstract class SiloOrleans(SiloDescription description, LocalReplicas r
     /// <summary>What the silo is. It has its id before Orleans starts.</summary>
     public SiloDescription Description { get; private set; } = description;
 
-    /// <summary>The links of the root group.</summary>
-    public MemberLinks Links { get; private set; } = new();
-
     /// <summary>Where the grains find the replica.</summary>
     public LocalReplicas Replicas { get; protected set; } = replicas;
 
-    /// <summary>The replica of the root group; null until it runs.</summary>
+    /// <summary>This silo's member of the root group; null until it runs, and if the log is in a store.</summary>
     public ReplicaHost? Replica => _root?.Replica;
 
-    /// <inheritdoc cref="ISiloHost.IsInCluster"/>
+    /// <summary>Whether the silo is in its Orleans cluster now; null if the application joins it.</summary>
     public virtual bool? IsInCluster => null;
 
-    /// <inheritdoc cref="SiloComposition.Started"/>
-    public virtual Task Started => Task.CompletedTask;
+    /// <summary>Orleans' services. The program's own Orleans has them once it has joined its cluster.</summary>
+    public abstract Task<IServiceProvider> Started { get; }
 
     /// <summary>Completes if Orleans ends by itself, and the silo must end with it.</summary>
     public Task<Exception> Failure => _failure.Task;
-
-    /// <summary>Orleans' address and its ports for silos and for clients.</summary>
-    protected abstract (IPAddress Address, int SiloPort, int GatewayPort) Endpoints { get; }
 
     protected CoordSettings Settings => Description.Settings;
 
@@ -53,57 +46,35 @@ internal abstract class SiloOrleans(SiloDescription description, LocalReplicas r
             Refusals = refusals ?? new(),
         };
 
-    /// <summary>Learns the silo's id, and its links.</summary>
-    public void Attach(SiloDescription settled, MemberLinks links) =>
-        (Description, Links, Replicas.OwnId) = (settled, links, settled.Settings.Replica);
+    /// <inheritdoc cref="IMemberLinks.Hears"/>
+    public bool Hears(ReplicaId member) => _root?.Links?.Hears(member) == true;
 
-    /// <summary>The links have their port. Begins what can be done while the replica reads its snapshot.</summary>
-    public abstract void Prepare();
+    /// <summary>Learns the silo's id, and begins what can be done while the replica reads its data.</summary>
+    public virtual void Prepare(SiloDescription settled) =>
+        (Description, Replicas.OwnId) = (settled, settled.Settings.Replica);
 
-    /// <summary>Lets the grains use the replica.</summary>
+    /// <summary>Lets the grains use the replica. Other members reach it by sockets, so its grain admits none.</summary>
     public void Publish(RunningSilo root)
     {
         _root = root;
-        Replicas.Add(Links.Guard(Replicas.OwnId, root.Replica.Pump) with
+        ReplicaPump pump = root.Replica.Pump;
+        Replicas.Add(new(Replicas.OwnId, pump, pump, static (_, _) => false)
         {
             LargeBuffers = LargeBuffers.Shared,
-            Describe = Describe,
-            Founders = Beginning.TextOf(root.Replica.Founders),
-            ExpectedFounders = Settings.VoterIds,
             Failed = _replicaEnds.Token,
         });
     }
 
-    /// <summary>The replica is linked to the others.</summary>
-    public abstract void Start();
+    /// <summary>Starts Orleans, unless the application does.</summary>
+    public virtual void Start()
+    {
+    }
 
     /// <summary>
-    /// The replica is about to end. This fails the running grain calls, because Orleans would wait for their answers.
+    /// Fails the running grain calls, because Orleans would wait for their answers. Then stops Orleans, unless the
+    /// application does.
     /// </summary>
-    public virtual Task StopServingAsync() => _replicaEnds.CancelAsync();
-
-    /// <summary>Stops Orleans, if the silo has started it.</summary>
-    public virtual ValueTask DisposeAsync()
-    {
-        GC.SuppressFinalize(this);
-        return default;
-    }
+    public virtual Task StopAsync() => _replicaEnds.CancelAsync();
 
     protected void Fail(Exception reason) => _failure.TrySetResult(reason);
-
-    // This member's line in /zookeeper/config. Replicas find each other by id, so Orleans' ports only inform operators.
-    // Clients such as Curator connect to the address after the semicolon, so it is never a wildcard.
-    private string Describe()
-    {
-        (IPAddress address, int siloPort, int gatewayPort) = Endpoints;
-        IPAddress listening = ListenAddress.Parse(Settings).Address;
-        IPAddress forClients = ListenAddress.IsWildcard(listening) ? address : listening;
-        string clients = _root?.Gateway?.EndPoint.Port is > 0 and int port
-            ? ";" + new IPEndPoint(forClients, port)
-            : "";
-        var silo = new IPEndPoint(address, siloPort);
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"server.{Settings.ReplicaId}={silo}:{Math.Max(1, gatewayPort)}:observer{clients}");
-    }
 }

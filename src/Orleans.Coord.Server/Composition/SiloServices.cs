@@ -4,13 +4,14 @@ using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Grid;
+using Orleans.Coord.Server.Owner;
 
 namespace Orleans.Coord.Server.Composition;
 
-/// <summary>What a silo with a replica adds to Orleans, be it its own or an application's.</summary>
+/// <summary>What a silo adds to Orleans, be it its own or an application's.</summary>
 internal static partial class SiloServices
 {
-    /// <summary>Adds the grains, the grid and the membership. They need a <see cref="SiloOrleans"/>.</summary>
+    /// <summary>Adds the grains, and the grid or the store. They need a <see cref="SiloOrleans"/>.</summary>
     /// <param name="silo">The silo under construction.</param>
     /// <param name="description">What the silo is; its id need not be settled.</param>
     /// <param name="replicas">Where the grains find the replica.</param>
@@ -19,53 +20,37 @@ internal static partial class SiloServices
         ISiloBuilder silo, SiloDescription description, LocalReplicas replicas,
         Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
-        silo.AddGrainsOnly(replicas, description.Homes);
-        replicas.KeepsSiloName = !description.NamesSilo;
-        if (description.NamesSilo)
+        silo.AddCoordGrains(replicas);
+        if (description.GrainStorage is { } store)
         {
-            silo.NameAfter(replicas);
+            StoreServices.Add(silo, store, description.Settings, loggersOf);
+            return;
         }
 
-        if (description.Bootstrap is { } bootstrap)
-        {
-            AddMembership(silo, bootstrap.Clustering, description.Settings);
-        }
-        else if (description.NamesSilo)
-        {
-            WhileActive(silo, (services, stop) =>
-                replicas.KeepsSiloName ? MemberIds.LearnAsync(services, withLinks: true, stop) : Task.CompletedTask);
-        }
+        description.Bootstrap!.Clustering.Prefer(replicas);
+        AddCluster(silo, description.Bootstrap.Clustering, description.HasTableInTree, loggersOf);
+        silo.Services.AddSingleton(description.Environment with { IsEmbedded = true, HasGateway = true });
+        GridSilo.AddTo(silo.Services, loggersOf);
+        WhileActive(silo, static (services, stop) => services.GetRequiredService<GridSilo>().RunAsync(stop));
+    }
 
-        if (description.HasOwnTable)
+    /// <summary>What each silo of a cluster with disks needs, also a further one without a replica.</summary>
+    /// <param name="silo">The silo under construction.</param>
+    /// <param name="clustering">Reaches the members.</param>
+    /// <param name="hasTableInTree">Whether the members keep Orleans' table of silos.</param>
+    /// <param name="loggersOf">Finds the silo's loggers.</param>
+    public static void AddCluster(
+        ISiloBuilder silo, RootGroupClustering clustering, bool hasTableInTree,
+        Func<IServiceProvider, ILoggerFactory> loggersOf)
+    {
+        clustering.ProtectPorts(silo);
+        if (hasTableInTree)
         {
+            clustering.AddMembership(silo);
             LivenessTable.Use(silo.Services, loggersOf);
         }
 
-        if (description.CarriesNamespaces)
-        {
-            silo.Services.AddSingleton(description.Security);
-            silo.Services.AddSingleton(description.Environment with { IsEmbedded = true, HasGateway = true });
-            GridSilo.AddTo(silo.Services, loggersOf);
-            WhileActive(silo, static (services, stop) => services.GetRequiredService<GridSilo>().RunAsync(stop));
-        }
-        else if (description.IsInMemory)
-        {
-            WhileActive(silo, static (services, stop) =>
-                GridRefusals.RunAsync(services.GetRequiredService<SiloOrleans>(), stop));
-        }
-    }
-
-    /// <summary>What a silo without a replica adds. It judges the other silos as a member does.</summary>
-    public static void AddFurther(ISiloBuilder silo, RootGroupClustering clustering, CoordSettings settings)
-    {
-        AddMembership(silo, clustering, settings);
-        LivenessTable.Use(silo.Services, static services => services.GetRequiredService<ILoggerFactory>());
-    }
-
-    private static void AddMembership(ISiloBuilder silo, RootGroupClustering clustering, CoordSettings settings)
-    {
-        clustering.AddMembership(silo, settings);
-        WhileActive(silo, static (services, stop) => MemberIds.LearnAsync(services, withLinks: false, stop));
+        WhileActive(silo, MemberIds.LearnAsync);
     }
 
     private static void WhileActive(ISiloBuilder silo, Func<IServiceProvider, CancellationToken, Task> run) =>

@@ -165,9 +165,6 @@ internal static partial class SiloLog
         + "raise the limit (ulimit -n)")]
     public static partial void FewFiles(ILogger logger, int usable, int wanted);
 
-    [LoggerMessage(425, LogLevel.Warning, "Setting Coord:{Name} has no effect. You can remove it. {Reason}")]
-    public static partial void RetiredSetting(ILogger logger, string name, string reason);
-
     [LoggerMessage(
         424, LogLevel.Information,
         "This silo has {Mebibytes} MiB of memory (Coord:MemoryBytes), so some limits have lower defaults. It uses "
@@ -201,13 +198,18 @@ internal static partial class SiloLog
         "Connect any ZooKeeper client, for instance: zkCli.sh -server {Address}. Ctrl-C stops this silo")]
     public static partial void HowToConnect(ILogger logger, string address);
 
+    [LoggerMessage(
+        416, LogLevel.Information,
+        "Orleans clients on this machine connect with UseCoordCluster(\"{Members}\", \"{KeyFile}\")")]
+    public static partial void HowToConnectOrleans(ILogger logger, string members, string keyFile);
+
     [LoggerMessage(408, LogLevel.Information, "This silo is stopping on request")]
     public static partial void Stops(ILogger logger);
 
     [LoggerMessage(
         462, LogLevel.Warning,
         "This silo serves ZooKeeper clients, but has not joined its Orleans cluster yet. It keeps trying, and prints "
-        + "`ready` when Orleans clients can connect too. Check the other silos, and the database if there is one")]
+        + "`ready` when Orleans clients can connect too. Check the other silos")]
     public static partial void NotJoined(ILogger logger);
 
     [LoggerMessage(409, LogLevel.Information, "This silo was stopped before it was ready")]

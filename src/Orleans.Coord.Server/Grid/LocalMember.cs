@@ -87,8 +87,14 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
     /// <summary>Hands leadership over, closes the clients' connections and releases the data.</summary>
     public async ValueTask DisposeAsync()
     {
-        await (Interlocked.Exchange(ref _running, null)?.DisposeAsync() ?? default);
-        await (Interlocked.Exchange(ref _host, null)?.DisposeAsync() ?? default);
+        if (Interlocked.Exchange(ref _running, null) is { } running)
+        {
+            await running.CloseClientsAsync();
+            await _host!.StopAsync();
+            await running.DisposeAsync();
+            Interlocked.Exchange(ref _host, null).Dispose();
+        }
+
         // No turn runs any more, so this sees each lock that the member has granted.
         if (Interlocked.Exchange(ref _replica, null) is { Machine: var tree } stopped)
         {
@@ -141,7 +147,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
             () => RunningSilo.Open(settings, host, loggers, new ReplicaStorage(disk, folder), environment));
         (_host, _running) = (host, running);
         _keeper.Started();
-        await host.StartAsync(running.Replica);
+        host.Start(running.Replica);
         GridLog.Runs(_logger, id, space.Name, folder);
     }
 

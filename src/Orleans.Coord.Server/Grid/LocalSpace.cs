@@ -144,7 +144,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
         {
             // The namespace may have had no port when the member started.
             member.Gateway!.EndPoint = address;
-            await member.ServeAsync(cancelled);
+            await member.ServeAsync(Task.CompletedTask, cancelled);
             _serving = member;
         }
         catch (StartupException)
@@ -163,7 +163,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
                 EndPoint = address,
                 AlsoOnIPv6Loopback = settings.ClientAddress == "localhost",
                 Tls = ClientTls.OptionsOf(settings.ClientTls, address.Address),
-                Key = services.GetRequiredService<PeerSecurity>().KeyCertificate,
+                Key = services.GetRequiredService<SiloEnvironment>().Key,
                 MaxConnections = settings.UsableConnections,
                 MaxConnectionsPerAddress = settings.MaxClientConnections,
             },

@@ -8,10 +8,8 @@ using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Silo;
-using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
@@ -24,7 +22,8 @@ namespace Orleans.Coord.Server.Grid;
 /// <param name="services">Those of the Orleans silo.</param>
 /// <param name="loggers">For the links.</param>
 internal sealed class MemberHost(
-    Space space, SpaceMember member, MemberKeeper keeper, IServiceProvider services, ILoggerFactory loggers) : ISiloHost
+    Space space, SpaceMember member, MemberKeeper keeper, IServiceProvider services, ILoggerFactory loggers)
+    : IMemberLinks, IDisposable
 {
     // The silo of each member id; 0 while it is not known. A member keeps its silo, until its id has a later holder.
     private readonly int[] _silos = new int[byte.MaxValue + 1];
@@ -36,13 +35,7 @@ internal sealed class MemberHost(
 
     public IReadOnlyList<ReplicaId> Voters => keeper.FirstVoters(space);
 
-    public EnsembleCertificate? Key => services.GetRequiredService<PeerSecurity>().KeyCertificate;
-
-    public PeerCounters? LinkCounters => null;
-
-    public long? GrainLinkDrops => _links?.Drops;
-
-    public Task<Exception> Failure { get; } = new TaskCompletionSource<Exception>().Task;
+    public long? Drops => _links?.Drops;
 
     /// <summary>The replica as its grain sees it; null unless it is linked.</summary>
     public LocalReplica? Local { get; private set; }
@@ -60,12 +53,10 @@ internal sealed class MemberHost(
         }
     }
 
-    public bool? IsLinkedTo(ReplicaId member) => null;
-
     public ReplicaOptions Complete(ReplicaOptions options) => options with { LevelOfHosts = () => _root.FeatureLevel };
 
     /// <exception cref="OtherDataException">The directory is not the one that the catalog has recorded.</exception>
-    public IPeerTransport OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning)
+    public IPeerTransport Open(ReplicaHost replica, PeerMemory memory, Beginning beginning)
     {
         if (!keeper.MayRunWith(member, IncarnationOf(replica.Directory)))
         {
@@ -90,33 +81,25 @@ internal sealed class MemberHost(
         return _links;
     }
 
-    public Task StartAsync(ReplicaHost replica)
+    public void Start(ReplicaHost replica)
     {
-        if (Local is null)
+        Local = _admission!.Guard(member.Replica, replica.Pump) with
         {
-            Local = _admission!.Guard(member.Replica, replica.Pump) with
-            {
-                LargeBuffers = LargeBuffers.Shared,
-                Failed = _ends.Token,
-            };
-            _links!.Start(services, _identity, replica.Pump);
-        }
-
-        return Task.CompletedTask;
+            LargeBuffers = LargeBuffers.Shared,
+            Failed = _ends.Token,
+        };
+        _links!.Start(services, _identity, replica.Pump);
     }
 
-    // The grains' connections end too, because the replica answers no more.
-    public ValueTask StopAsync()
+    /// <summary>Ends the grains' connections, because the replica is about to answer no more.</summary>
+    public Task StopAsync()
     {
         Local = null;
-        return new(_ends.CancelAsync());
+        return _ends.CancelAsync();
     }
 
-    public ValueTask DisposeAsync()
-    {
-        _links?.Stop();
-        return default;
-    }
+    /// <summary>Called after the replica's last turn.</summary>
+    public void Dispose() => _links?.Stop();
 }
 
 /// <summary>A member's data directory was wiped or replaced.</summary>

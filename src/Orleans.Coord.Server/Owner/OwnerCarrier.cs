@@ -5,11 +5,11 @@ using Orleans.Coord.Server.Grid;
 namespace Orleans.Coord.Server.Owner;
 
 /// <summary>Carries the connections of a silo's port to the log's owner, over the silo's present route.</summary>
-internal sealed class OwnerCarrier(OwnerSilo silo) : Carrier
+internal sealed class OwnerCarrier(Func<OwnerSilo> silo) : Carrier
 {
-    protected override CancellationToken Ends => silo.Route.Ends;
+    protected override CancellationToken Ends => silo().Route.Ends;
 
     public override Task<ICarriedSessionGrain?> OpenAsync(
         IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities, CancellationToken ending = default) =>
-        silo.Route.ConnectAsync(client, identities, () => ending.IsCancellationRequested);
+        silo().Route.ConnectAsync(client, identities, () => ending.IsCancellationRequested);
 }

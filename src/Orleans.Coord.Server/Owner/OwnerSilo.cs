@@ -34,7 +34,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     private readonly SemaphoreSlim _doubts = new(0);
     private readonly TaskCompletionSource _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile OwnerRoute _route;
-    private volatile Tenure? _serving;
+    private volatile OwnerTerm? _serving;
     private volatile string? _waits;
     private volatile LogMemory _memory = LogMemory.None;
     private ApplicationStore? _store;
@@ -62,6 +62,9 @@ internal sealed class OwnerSilo : IOwnerSilo
     /// <summary>Where this silo's connections go now.</summary>
     public OwnerRoute Route => _route;
 
+    /// <summary>The replica, while this silo owns the log.</summary>
+    public RunningSilo? Serving => _serving?.Silo;
+
     /// <summary>Completes when an owner first answers. Fails if the store is refused before that.</summary>
     public Task Answered => _answered.Task;
 
@@ -74,7 +77,7 @@ internal sealed class OwnerSilo : IOwnerSilo
 
     public OwnerReport Report()
     {
-        Tenure? serving = _serving;
+        OwnerTerm? serving = _serving;
         HeadMark newest = serving?.Written ?? _memory.Newest;
         return new(
             serving is null ? 0 : newest.Epoch, serving?.QuietMs ?? 0, newest.Epoch, newest.Sequence, _own.Level,
@@ -253,15 +256,15 @@ internal sealed class OwnerSilo : IOwnerSilo
     private async Task<OwnershipStep> OwnAsync(ApplicationStore store, CancellationToken stop)
     {
         long began = Environment.TickCount64;
-        var tenure = new Tenure(store.NewDisk(_ownership.Claim), _ownership.Claim);
+        var term = new OwnerTerm(store.NewDisk(_ownership.Claim), _ownership.Claim);
         Exception? failure = null;
         try
         {
             if ((_record is not null || await store.MayFoundAsync().WaitAsync(stop))
-                && await tenure.TryBeginAsync(_record, _ownership.IsHeadKnown, _settings, _loggers, stop))
+                && await term.TryBeginAsync(_record, _ownership.IsHeadKnown, _settings, _loggers, stop))
             {
                 store.NoteCured();
-                await ServeAsync(tenure, began, stop);
+                await ServeAsync(term, began, stop);
             }
         }
         catch (Exception e)
@@ -270,7 +273,7 @@ internal sealed class OwnerSilo : IOwnerSilo
             failure = stop.IsCancellationRequested ? null : e;
         }
 
-        await tenure.ReleaseAsync();
+        await term.ReleaseAsync();
         _memory = _memory.With(MemoryOf(Report())!);
         bool hasServed = Interlocked.Exchange(ref _serving, null) is not null;
         if (hasServed)
@@ -278,13 +281,13 @@ internal sealed class OwnerSilo : IOwnerSilo
             await RouteAsync(null, _route.Epoch);
         }
 
-        await tenure.DisposeAsync();
+        await term.DisposeAsync();
 
         // The next owner deletes records that this one may have been reading.
-        failure = tenure.IsDeposed ? null : failure;
+        failure = term.IsDeposed ? null : failure;
         if (hasServed)
         {
-            string reason = tenure.IsDeposed ? "another silo has taken it over"
+            string reason = term.IsDeposed ? "another silo has taken it over"
                 : failure is not null ? "it has failed"
                 : stop.IsCancellationRequested ? "it is stopping"
                 : "all silos can run a higher feature level, which the next owner uses";
@@ -296,14 +299,14 @@ internal sealed class OwnerSilo : IOwnerSilo
             Note(store, failure);
         }
 
-        return _ownership.Ended(Environment.TickCount64, tenure.Written, hasServed, failure is not null);
+        return _ownership.Ended(Environment.TickCount64, term.Written, hasServed, failure is not null);
     }
 
     // Returns only to raise the feature level, which a running replica cannot do.
-    private async Task ServeAsync(Tenure tenure, long began, CancellationToken stop)
+    private async Task ServeAsync(OwnerTerm term, long began, CancellationToken stop)
     {
-        (ReplicaPump pump, long epoch, byte level) = (tenure.Silo!.Replica.Pump, tenure.Written.Epoch, tenure.Level);
-        (_serving, _waits) = (tenure, null);
+        (ReplicaPump pump, long epoch, byte level) = (term.Silo!.Replica.Pump, term.Written.Epoch, term.Level);
+        (_serving, _waits) = (term, null);
         await RouteAsync(Self, epoch, pump);
         _route.Open(quietMs: 0);
         int znodes = (await pump.Serving).Znodes;
@@ -311,10 +314,10 @@ internal sealed class OwnerSilo : IOwnerSilo
         _answered.TrySetResult();
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
         Task<byte> raising = NextLevelAsync(level, over.Token);
-        Task<Exception> failure = Task.WhenAny(tenure.Failure, tenure.FindHangAsync(over.Token)).Unwrap();
+        Task<Exception> failure = Task.WhenAny(term.Failure, term.FindHangAsync(over.Token)).Unwrap();
         bool hasFailed = await Task.WhenAny(failure, raising) == failure;
         await over.CancelAsync();
-        tenure.Level = hasFailed ? throw await failure : await raising;
+        term.Level = hasFailed ? throw await failure : await raising;
     }
 
     // A silo that does not answer may be an old one. Orleans declares it dead in the end, if it is gone.

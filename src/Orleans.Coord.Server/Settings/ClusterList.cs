@@ -7,6 +7,9 @@ namespace Orleans.Coord.Server;
 /// <summary>One entry of <c>Coord:Cluster</c>: a member's id, and where it listens for the other members.</summary>
 internal sealed record ClusterEntry(int Id, string Host, int Port)
 {
+    /// <summary>Where it listens for clients, if <c>Coord:Members</c> says so; otherwise empty.</summary>
+    public string Clients { get; init; } = "";
+
     /// <summary><c>host:port</c>, with an IPv6 address in brackets.</summary>
     public string Address => Format(Host, Port);
 
@@ -25,7 +28,8 @@ internal sealed record ClusterEntry(int Id, string Host, int Port)
 
 /// <summary>
 /// Setting <c>Coord:Cluster</c>: <c>a.example,b.example:2889,5=c.example</c>. An entry without an id has the one after
-/// its predecessor's, and the first has 1.
+/// its predecessor's, and the first has 1. <c>Coord:Members</c> with <c>Coord:ReplicaId</c> spells the same list as
+/// <c>zoo.cfg</c> and <c>myid</c> do, and is translated here.
 /// </summary>
 internal sealed class ClusterList
 {
@@ -37,9 +41,34 @@ internal sealed class ClusterList
     /// <summary>The entries in the order of the list. There is at least one.</summary>
     public IReadOnlyList<ClusterEntry> Entries { get; }
 
+    /// <summary>The entry that <c>Coord:ReplicaId</c> names; null if the silo finds its own by its address.</summary>
+    public ClusterEntry? Own { get; private init; }
+
+    /// <summary>The settings of a silo that was given no members: a list of one, and a key of its own.</summary>
+    /// <exception cref="StartupException">The key cannot be written.</exception>
+    public static CoordSettings OfOne(CoordSettings settings)
+    {
+        var own = new ClusterEntry(
+            settings.ReplicaId, settings.SiloAddress,
+            settings.LinkPort == 0 ? FreePorts.Prefer(DefaultPort) : settings.LinkPort);
+        return settings with
+        {
+            IsLone = true,
+            Cluster = own.ToString(),
+            MemberAddress = own.Address,
+            EnsembleKeyFile =
+                PeerSecurity.IsChosen(settings) ? settings.EnsembleKeyFile : OwnKey.In(settings.DataDirectory),
+        };
+    }
+
     /// <exception cref="StartupException">The list cannot be read.</exception>
     public static ClusterList Of(CoordSettings settings)
     {
+        if (!settings.HasCluster)
+        {
+            return OfMembers(settings);
+        }
+
         List<ClusterEntry> entries = [];
         foreach (string part in settings.Cluster.Split(
             [',', ' ', '\t', '\r', '\n'], StringSplitOptions.RemoveEmptyEntries))
@@ -99,4 +128,30 @@ internal sealed class ClusterList
 
     /// <summary>The same text for all lists that mean the same.</summary>
     public override string ToString() => string.Join(',', Entries.OrderBy(static entry => entry.Id));
+
+    // 1=host:2888,2=host:2888;2181,3=host:2888;host:2181
+    private static ClusterList OfMembers(CoordSettings settings)
+    {
+        List<ClusterEntry> entries = [];
+        foreach (string part in settings.Members.Split(
+            [',', '\r', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        {
+            if (EnsembleMember.ParseShort(part) is not { } member || entries.Exists(one => one.Id == member.Id))
+            {
+                throw new StartupException(
+                    $"Setting Coord:Members has '{part}'. Each member must be ID=HOST:PORT or "
+                    + "ID=HOST:PORT;CLIENTS, with an id from 1 to 255. CLIENTS is the port for clients, or a host "
+                    + "and port.");
+            }
+
+            entries.Add(new((int)member.Id, member.Host, member.PeerPort) { Clients = member.Clients });
+        }
+
+        return new ClusterList(entries)
+        {
+            Own = entries.Find(one => one.Id == settings.ReplicaId) ?? throw new StartupException(
+                $"Setting Coord:ReplicaId is {settings.ReplicaId}, "
+                + $"but Coord:Members has no such member: {settings.Members}."),
+        };
+    }
 }

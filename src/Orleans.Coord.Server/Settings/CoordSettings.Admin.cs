@@ -51,7 +51,8 @@ internal sealed partial record CoordSettings
 
     [Setting(
         "Where `./coord up` sends metrics, log and traces with OpenTelemetry's protocol, `http://collector:4317`. "
-        + "Port 4317 means gRPC, any other port HTTP. By default they are not sent")]
+        + "Port 4317 means gRPC, any other port HTTP. By default they are not sent",
+        Ways = Ways.Programs)]
     public string OtlpEndpoint { get; init; } = "";
 
     [Setting(

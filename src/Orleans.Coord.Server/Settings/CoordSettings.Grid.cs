@@ -9,25 +9,25 @@ internal sealed partial record CoordSettings
 
     [Setting(
         "The name of the silo's rack or availability zone. The members of a namespace go to different zones",
-        Host = Hosts.Orleans)]
+        Ways = Ways.Grid)]
     public string Zone { get; init; } = "";
 
     [Setting(
         "The most of `MemoryBytes` that this silo gives to the members of namespaces, in total. It gives less if the "
         + "default tree needs the rest. 0 means half, and 1 keeps all new members away",
-        Min = 0, Max = 1L << 44, Unit = "bytes", Host = Hosts.Orleans)]
+        Min = 0, Max = 1L << 44, Unit = "bytes", Ways = Ways.Grid)]
     public long NamespaceMemoryBytes { get; init; }
 
     [Setting(
         "The silo adds this to the port of each namespace, so that several silos can share a machine. -1 means 0, or "
         + "`ReplicaId` − 1 if `ClientAddress` is `localhost` or `127.0.0.1`",
-        Min = -1, Max = 1000, Host = Hosts.Orleans)]
+        Min = -1, Max = 1000, Ways = Ways.Grid)]
     public int NamespacePortOffset { get; init; } = -1;
 
     [Setting(
         "When a silo has been gone for this long, other silos rebuild its members of namespaces. Allow enough time "
         + "for a restart",
-        Min = 1000, Max = int.MaxValue, Unit = "ms", Host = Hosts.Orleans)]
+        Min = 1000, Max = int.MaxValue, Unit = "ms", Ways = Ways.Grid)]
     public int HealAfterMs { get; init; } = 300_000;
 
     /// <summary>Whether these are the settings of a member of a namespace, from <see cref="ForNamespace"/>.</summary>
@@ -65,6 +65,7 @@ internal sealed partial record CoordSettings
             MemoryBytes = memoryBytes,
             MaxTreeBytes = 0,
             IsOfNamespace = true,
+            IsLone = false,
             // Namespaces refuse writes before the default tree does, which the silos need in order to start.
             DiskReserveBytes = 2 * DiskReserveBytes,
         };

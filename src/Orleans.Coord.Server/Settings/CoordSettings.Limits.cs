@@ -123,7 +123,7 @@ internal sealed partial record CoordSettings
             MaxLargeRequestsBytes >= 2L * MaxFrameBytes, nameof(MaxLargeRequestsBytes), $"{MaxLargeRequestsBytes}",
             $"at least twice MaxFrameBytes, which is {MaxFrameBytes}: the largest request must have room");
         Require(
-            MaxFrameBytes < SegmentBytes || !IsInGrainStorage, nameof(MaxFrameBytes), MaxFrameBytes.ToString(),
-            $"less than SegmentBytes, which is {SegmentBytes}, with Storage=GrainStorage");
+            MaxFrameBytes < SegmentBytes || !IsInStore, nameof(MaxFrameBytes), MaxFrameBytes.ToString(),
+            $"less than SegmentBytes, which is {SegmentBytes}, if the log is in a store");
     }
 }

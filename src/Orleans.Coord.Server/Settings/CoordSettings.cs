@@ -16,7 +16,7 @@ internal sealed partial record CoordSettings
 
     [Setting(
         "The folder for the log, the snapshots and `silo.pid`. Only one silo can use it at a time",
-        ZooKeeper = "dataDir")]
+        ZooKeeper = "dataDir", Ways = Ways.Disks | Ways.ProgramWithStore)]
     public string DataDirectory { get; init; } = "data";
 
     [Setting(
@@ -130,9 +130,6 @@ internal sealed partial record CoordSettings
             "false unless LocalSessions is true");
         Require(
             !string.IsNullOrWhiteSpace(DataDirectory), nameof(DataDirectory), DataDirectory, "the path of a folder");
-        Require(
-            Backup.To.Length == 0 || !IsInGrainStorage, "Backup:To", Backup.To,
-            "empty with Storage=GrainStorage: back the database up instead");
         Require(MaxTimeout >= 200, nameof(MaxSessionTimeoutMs), $"{MaxTimeout}", "0, or at least 200 milliseconds");
         Require(
             MinTimeout <= MaxTimeout, nameof(MinSessionTimeoutMs), MinTimeout.ToString(),

@@ -34,7 +34,7 @@ internal static class ListenAddress
         advertised ??= IPAddress.Parse(settings.SiloAddress);
         bool isProtected = PeerSecurity.IsChosen(settings) && (settings.HasCluster || !settings.TrustNetwork);
         return !isProtected || IPAddress.IsLoopback(advertised) || advertised.IsIPv6LinkLocal
-            || Clustered.ThisMachine.Addresses.Contains(advertised)
+            || ThisMachine.Addresses.Contains(advertised)
             ? advertised
             : advertised.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any;
     }

@@ -3,7 +3,7 @@ using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Server;
 
-/// <summary>Setting <c>Coord:Members</c>: the members of an ensemble, and where each listens for the others.</summary>
+/// <summary>The members that a silo dials at its start, and where each listens for the others.</summary>
 /// <param name="ById">Each member by its id.</param>
 internal sealed record Members(IReadOnlyDictionary<ReplicaId, EnsembleMember> ById)
 {
@@ -11,38 +11,6 @@ internal sealed record Members(IReadOnlyDictionary<ReplicaId, EnsembleMember> By
     public Members(IEnumerable<EnsembleMember> members)
         : this(new SortedDictionary<ReplicaId, EnsembleMember>(members.ToDictionary(static member => member.Replica)))
     {
-    }
-
-    /// <summary>
-    /// Reads <c>1=host:2888,2=host:2888,3=host:2888</c>. Each may be followed by <c>;host:2181</c> or <c>;2181</c>.
-    /// Null if the setting is empty, which means one silo alone.
-    /// </summary>
-    /// <exception cref="StartupException">It cannot be read, or does not name this silo.</exception>
-    public static Members? Parse(CoordSettings settings)
-    {
-        if (string.IsNullOrWhiteSpace(settings.Members))
-        {
-            return null;
-        }
-
-        var members = new SortedDictionary<ReplicaId, EnsembleMember>();
-        foreach (string part in settings.Members.Split(
-            [',', '\r', '\n'], StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
-        {
-            if (EnsembleMember.ParseShort(part) is not { } member || !members.TryAdd(member.Replica, member))
-            {
-                throw new StartupException(
-                    $"Setting Coord:Members has '{part}'. Each member must be ID=HOST:PORT or "
-                    + "ID=HOST:PORT;CLIENTS, with an id from 1 to 255. CLIENTS is the port for clients, or a host "
-                    + "and port.");
-            }
-        }
-
-        return members.ContainsKey(settings.Replica)
-            ? new Members(members)
-            : throw new StartupException(
-                $"Setting Coord:ReplicaId is {settings.ReplicaId}, "
-                + $"but Coord:Members has no such member: {settings.Members}.");
     }
 
     /// <summary>The members as <c>Coord:Members</c> has them.</summary>

@@ -21,12 +21,12 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
     /// <summary>What key holders show when they log in at a port for clients; null without a key.</summary>
     public EnsembleCertificate? KeyCertificate => Key?.Certificates.Current.Options.Ensemble;
 
-    /// <summary>The settings for the standalone host's links.</summary>
+    /// <summary>The settings for the links of <c>Coord:Members</c>, which may do without a key.</summary>
     /// <param name="settings">Checked settings.</param>
     /// <param name="own">Where this member listens for the others.</param>
     /// <exception cref="StartupException">A key or certificate cannot be used, or the port would be open to
     /// all.</exception>
-    public static PeerSecurity OfMembers(CoordSettings settings, DnsEndPoint own) =>
+    public static PeerSecurity OfMembers(CoordSettings settings, ClusterEntry own) =>
         Of(settings, $"the port {own.Port} for the other members", own.Host, "any address of this machine");
 
     /// <summary>The settings for a silo of an Orleans cluster.</summary>

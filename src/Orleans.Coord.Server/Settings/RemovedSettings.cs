@@ -9,8 +9,15 @@ internal static class RemovedSettings
     private static readonly Dictionary<string, string> _steps = new(StringComparer.OrdinalIgnoreCase)
     {
         ["AcceptKeyToken"] = "Remove it. The holder of the key logs in with TLS, and no token is accepted.",
+        ["ClusterDirectory"] = "Remove it. Silos of one machine find each other by --cluster, or --nodes starts them. "
+            + "Orleans clients call UseCoordCluster with the members and their key.",
         ["LargeRequestBytes"] = "Remove it. All requests share one budget, MaxLargeRequestsBytes.",
         ["QuickHandOver"] = "Remove it. Behind a proxy, the time-out applies by itself.",
+        ["RemoveObserversAfterMs"] = "Remove it. Remove an observer that is gone with `coord member remove ID`.",
+        ["Voters"] = "Stop all silos, and remove Voters and ReplicaId. With data directories, also remove Database "
+            + "and ClusterDirectory, and start each silo with its directory, a key, and the members by their ids: "
+            + "--cluster 1=HOST,2=HOST,3=HOST --key FILE. With Storage=GrainStorage, also remove LinkPort, and run "
+            + "`coord init-db` once. The data stay.",
         ["WarmUp"] = "Remove it. The program needs no warm-up.",
     };
 

@@ -29,8 +29,8 @@ internal sealed class SettingAttribute(string meaning) : Attribute
     /// <summary>ZooKeeper's name for it; null if ZooKeeper has no such setting.</summary>
     public string? ZooKeeper { get; init; }
 
-    /// <summary>The only host that uses it; null if both do.</summary>
-    public string? Host { get; init; }
+    /// <summary>The ways to run in which it has an effect. The others refuse it.</summary>
+    public Ways Ways { get; init; } = Ways.All;
 
     /// <summary>Why a value is refused; null if it is accepted.</summary>
     public string? Refuse(object? value)

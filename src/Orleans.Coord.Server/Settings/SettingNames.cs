@@ -17,8 +17,7 @@ internal static class SettingNames
         typeof(CoordSettings).GetProperties(BindingFlags.Public | BindingFlags.Instance).Select(static p => p.Name),
         StringComparer.OrdinalIgnoreCase);
 
-    private static readonly string[] _lists =
-        [nameof(CoordSettings.Cluster), nameof(CoordSettings.Members), nameof(CoordSettings.Voters)];
+    private static readonly string[] _lists = [nameof(CoordSettings.Cluster), nameof(CoordSettings.Members)];
 
     /// <summary>A name with colons, also if it is written as <c>Coord__Name</c> or <c>Coord.Name</c>.</summary>
     public static string Normalize(string name)

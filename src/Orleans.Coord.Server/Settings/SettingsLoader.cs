@@ -57,8 +57,9 @@ internal static class SettingsLoader
     /// <exception cref="StartupException">A setting is unknown, has the wrong type, or is out of range.</exception>
     public static CoordSettings Bind(IConfiguration configuration) => WithPlace(configuration, () =>
     {
-        var settings = new CoordSettings();
         IConfigurationSection section = configuration.GetSection("Coord");
+        bool isInStore = new CoordSettings { Storage = section["Storage"]?.Trim() ?? "" }.IsInStore;
+        CoordSettings settings = isInStore ? StoreDefaults.New() : new();
         if (configuration is IConfigurationRoot root && root.Providers.OfType<SettingsFile>().Any(
             static file => file.TryGet("Coord", out string? value) && !string.IsNullOrEmpty(value)))
         {

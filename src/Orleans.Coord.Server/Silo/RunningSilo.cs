@@ -10,30 +10,32 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
-/// One replica, of the root group or of a namespace, with its gateway, its backups, and what watches over them. The
-/// host links it to the other members.
+/// One replica, of the root group or of a namespace, with its gateway, its backups, and what watches over them. Its
+/// owner calls <see cref="OpenAdminPortAsync"/>, starts the links, and then calls <see cref="ServeAsync"/>.
 /// </summary>
 internal sealed class RunningSilo : IAsyncDisposable
 {
-    private static readonly TimeSpan _hostStart = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _orleansStart = TimeSpan.FromSeconds(10);
 
-    private readonly ISiloHost _host;
     private readonly ReplicaHost _replica;
     private readonly GatewayServer? _gateway;
     private readonly PeerMemory _memory;
     private readonly Oversight _oversight;
-    private readonly string? _pidFile;
+    private readonly PidFile? _pidFile;
+    private readonly Lazy<Task> _closing;
+    private readonly Lazy<Task> _disposal;
 
     private RunningSilo(
-        ISiloHost host, ReplicaHost replica, GatewayServer? gateway, PeerMemory memory, Oversight oversight,
+        IMemberLinks? links, ReplicaHost replica, GatewayServer? gateway, PeerMemory memory, Oversight oversight,
         SiloEnvironment environment, string? folder)
     {
-        _host = host;
+        Links = links;
         _replica = replica;
         _gateway = gateway;
         _memory = memory;
         _oversight = oversight;
-        _pidFile = folder is null || environment.IsEmbedded ? null : Path.Combine(folder, "silo.pid");
+        _pidFile = folder is null || environment.IsEmbedded ? null : new(folder);
+        (_closing, _disposal) = (new(CloseClientsOnceAsync), new(DisposeOnceAsync));
     }
 
     /// <summary>Where clients connect, once they are served. Only valid if there is a port for them.</summary>
@@ -44,6 +46,9 @@ internal sealed class RunningSilo : IAsyncDisposable
 
     /// <summary>The replica.</summary>
     public ReplicaHost Replica => _replica;
+
+    /// <summary>Its links to the other members; null if it is alone.</summary>
+    public IMemberLinks? Links { get; }
 
     /// <summary>Completes when the replica has to stop by itself.</summary>
     public Task<Exception> Failure => _replica.Pump.Failure;
@@ -56,14 +61,14 @@ internal sealed class RunningSilo : IAsyncDisposable
 
     /// <summary>Takes ownership of the replica's data and recovers it from them.</summary>
     /// <param name="settings">Checked settings.</param>
-    /// <param name="host">Links it to the other members. Dispose it after the silo.</param>
+    /// <param name="links">To the other members; null for a replica that can have none.</param>
     /// <param name="loggers">For gateway and disk.</param>
     /// <param name="storage">Where the data are; null for the data directory on this machine.</param>
     /// <param name="environment">What it is part of; null for a program of its own.</param>
     /// <exception cref="StorageException">The data cannot be used or trusted.</exception>
     /// <exception cref="StartupException">A setting, a port or a file cannot be used.</exception>
     public static RunningSilo Open(
-        CoordSettings settings, ISiloHost host, ILoggerFactory loggers, ReplicaStorage? storage = null,
+        CoordSettings settings, IMemberLinks? links, ILoggerFactory loggers, ReplicaStorage? storage = null,
         SiloEnvironment? environment = null)
     {
         environment ??= new();
@@ -93,30 +98,30 @@ internal sealed class RunningSilo : IAsyncDisposable
             DirectoryOwner.Settle(storage.Path, storage.Disk, settings.Replica, settings.EnsembleName);
             bool isFirstRun = !FirstVoters.IsSettled(storage.Path, storage.Disk)
                 || replica.Directory.Log.LastIndex.Value == 0;
-            IReadOnlyList<ReplicaId> voters = FirstVoters.Settle(storage.Path, storage.Disk, host.Voters);
+            IReadOnlyList<ReplicaId> asked = links?.Voters ?? [settings.Replica];
+            IReadOnlyList<ReplicaId> voters = FirstVoters.Settle(storage.Path, storage.Disk, asked);
             memory = new PeerMemory(storage, parks: settings.IsOfNamespace);
             // It takes snapshots for operators and backups. They are files, so they need a disk.
             SnapshotAdmin? snapshots = storage.Disk is NativeDisk
                 ? new(replica.Pump, replica.Directory, storage.Disk, settings, replica.PeerSettings)
                 : null;
             GatewayServer? gateway = environment.HasGateway
-                ? SiloGateway.Create(settings, host, replica, storage, snapshots, folder, loggers)
+                ? SiloGateway.Create(settings, environment, links, replica, storage, snapshots, folder, loggers)
                 : null;
-            replica.Watch.IsLinkedTo = host.IsLinkedTo;
+            replica.Watch.IsLinkedTo = member => links?.IsLinkedTo(member);
             ReplicaOptions options = ReplicaHost.OptionsOf(settings, settings.Replica, voters) with
             {
                 PeerMemory = memory,
                 SnapshotLogBytes = settings.SnapshotLogBytesFor(storage.Disk.FreeBytes(storage.Path)),
             };
-            options = host.Complete(options);
-            IPeerTransport? links = host.OpenLinks(
+            IPeerTransport? transport = links?.Open(
                 replica, memory, new Beginning(voters, isFirstRun, FirstTree.Read(storage.Path, storage.Disk)));
-            replica.Start(options, links, joins: host.Voters.Count == 0);
+            replica.Start(links?.Complete(options) ?? options, transport, joins: asked.Count == 0);
             replica.Pump.Inspect(static replica => replica.Reachable(false));
             replica.Archiver = backups is null ? null : Archiver.Start(
                 replica, snapshots!, backups, settings.Backup, loggers.CreateLogger("Orleans.Coord.Backup"));
             return new RunningSilo(
-                host, replica, gateway, memory, Watch(settings, replica, storage, loggers), environment, folder);
+                links, replica, gateway, memory, Watch(settings, replica, storage, loggers), environment, folder);
         }
         catch
         {
@@ -159,36 +164,54 @@ internal sealed class RunningSilo : IAsyncDisposable
         }
     }
 
+    /// <summary>Writes the pid and opens the admin port. Both come first, because the group may take long.</summary>
+    /// <exception cref="StartupException">The port is not available.</exception>
+    public Task OpenAdminPortAsync(CancellationToken cancelled)
+    {
+        _pidFile?.Write();
+        return SiloGateway.BindAsync(_gateway?.StartAdminAsync(cancelled) ?? Task.CompletedTask);
+    }
+
     /// <summary>
-    /// Opens the port once the replica can answer, and returns when it serves all clients, with its newest zxid. If
-    /// the host needs over ten seconds more for its start, this returns without it.
+    /// Opens the port once the replica can answer, and returns when it serves all clients, with its newest zxid.
     /// </summary>
+    /// <param name="orleans">Completes when Orleans' clients can connect. This waits ten seconds for it.</param>
+    /// <param name="cancelled">Ends the waiting.</param>
     /// <exception cref="StartupException">The port is not available.</exception>
     /// <exception cref="OperationCanceledException">It was stopped before it could serve.</exception>
-    public async Task<(long Zxid, int Znodes)> ServeAsync(CancellationToken cancelled)
+    public async Task<(long Zxid, int Znodes)> ServeAsync(Task orleans, CancellationToken cancelled)
     {
-        try
-        {
-            await OpenPortsAsync(cancelled);
-        }
-        finally
-        {
-            // An application's silo goes on even if a port is taken, and its grains have sessions too.
-            _replica.Pump.Inspect(static replica => replica.Reachable(true));
-        }
+        await UnlessFailedAsync(_replica.Pump.Answering, cancelled);
 
+        // Without a leader, the replica would serve old data.
+        Task started = Task.WhenAny(orleans, Task.Delay(_orleansStart, cancelled));
+        await UnlessFailedAsync(Task.WhenAny(_replica.Pump.Serving, started), cancelled);
+        await SiloGateway.BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
+
+        // No session ages while Orleans clients cannot connect. The wait is limited, so dead clients lose their locks.
+        await UnlessFailedAsync(started, cancelled);
+        _replica.Pump.Inspect(static replica => replica.Reachable(true));
         await UnlessFailedAsync(_replica.Pump.Serving, cancelled);
         return await _replica.Pump.Serving;
     }
 
-    /// <summary>Closes the clients' connections, then releases the data.</summary>
-    public async ValueTask DisposeAsync()
+    /// <summary>Hands leadership over, and closes the clients' connections. The replica still runs.</summary>
+    public Task CloseClientsAsync() => _closing.Value;
+
+    /// <summary>Closes the clients' connections, then releases the data. Stop the links between the two.</summary>
+    public ValueTask DisposeAsync() => new(_disposal.Value);
+
+    private async Task CloseClientsOnceAsync()
     {
         _replica.Pump.Inspect(static replica => replica.Reachable(false));
         await _replica.HandOverAsync();
         await _oversight.DisposeAsync();
         await (_gateway?.DisposeAsync() ?? default);
-        await _host.StopAsync();
+    }
+
+    private async Task DisposeOnceAsync()
+    {
+        await CloseClientsAsync();
         // This waits for the disk. The thread pool must stay free for the silo's other members.
         await Task.Factory.StartNew(
             () =>
@@ -197,59 +220,16 @@ internal sealed class RunningSilo : IAsyncDisposable
                 return _replica.DisposeAsync().AsTask();
             },
             CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
-        // The next silo may have the directory already.
-        if (File.Exists(_pidFile) && await File.ReadAllTextAsync(_pidFile) == PidText)
-        {
-            File.Delete(_pidFile);
-        }
-    }
-
-    private static string PidText => Environment.ProcessId + "\n";
-
-    private async Task OpenPortsAsync(CancellationToken cancelled)
-    {
-        // This comes first, because the wait for the group may be long, and the file may name a crashed process.
-        WritePid();
-        await BindAsync(_gateway?.StartAdminAsync(cancelled) ?? Task.CompletedTask);
-        await _host.StartAsync(_replica);
-        await UnlessFailedAsync(_replica.Pump.Answering, cancelled);
-
-        // Without a leader, the replica would serve old data. The host may be about to find the other members.
-        Task hostStart = Task.WhenAny(_host.Started, Task.Delay(_hostStart, cancelled));
-        await UnlessFailedAsync(Task.WhenAny(_replica.Pump.Serving, hostStart), cancelled);
-        await BindAsync(_gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
-
-        // No session ages while Orleans clients cannot connect. The wait is limited, so dead clients lose their locks.
-        await UnlessFailedAsync(hostStart, cancelled);
-    }
-
-    private void WritePid()
-    {
-        try
-        {
-            if (_pidFile is not null)
-            {
-                File.WriteAllText(_pidFile, PidText);
-            }
-        }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // A silo with a full disk must start, so that clients can delete znodes. LOCK has the pid too.
-        }
+        _pidFile?.Delete();
     }
 
     private async Task UnlessFailedAsync(Task reached, CancellationToken cancelled)
     {
-        Task first = await Task.WhenAny(reached, Failure, _host.Failure).WaitAsync(cancelled);
+        Task first = await Task.WhenAny(reached, Failure).WaitAsync(cancelled);
         cancelled.ThrowIfCancellationRequested();
         if (first == Failure)
         {
             throw new StartupException("The replica stopped before it could serve. " + (await Failure).Message);
-        }
-
-        if (first != reached)
-        {
-            throw new StartupException((await _host.Failure).Message, await _host.Failure);
         }
     }
 
@@ -258,18 +238,6 @@ internal sealed class RunningSilo : IAsyncDisposable
         replica.IsAlone ? []
         : [.. replica.ClocksFarOff.Where(one =>
             one.Member == replica.Raft.Id || replica.Raft.Role == Consensus.RaftRole.Leader)];
-
-    private static async Task BindAsync(Task binding)
-    {
-        try
-        {
-            await binding;
-        }
-        catch (GatewayBindException e)
-        {
-            throw new StartupException(e.Message, e);
-        }
-    }
 
     private static Oversight Watch(
         CoordSettings settings, ReplicaHost replica, ReplicaStorage storage, ILoggerFactory loggers)

@@ -17,6 +17,15 @@ internal sealed record SiloEnvironment
     /// <summary>Whether the address for clients was chosen. If not, it follows from <c>Coord:Cluster</c>.</summary>
     public bool HasClientAddress { get; init; }
 
+    /// <inheritdoc cref="PeerSecurity.KeyCertificate"/>
+    public EnsembleCertificate? Key { get; init; }
+
+    /// <summary>How often a limit has refused an Orleans client.</summary>
+    public Func<long> GrainRefusals { get; init; } = static () => 0;
+
+    /// <summary>Whether the silo is in its Orleans cluster now; null if it does not join one itself.</summary>
+    public Func<bool?> IsInCluster { get; init; } = static () => null;
+
     /// <summary>For a member of a namespace, what it shares with the others; null for the root group.</summary>
     public SharedByMembers? Shared { get; init; }
 

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Admin;
+using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Silo;
 
@@ -11,44 +12,59 @@ internal static class SiloGateway
 {
     /// <summary>The gateway, which does not listen yet.</summary>
     /// <param name="settings">Checked settings.</param>
-    /// <param name="host">The silo's host, for the counters of its links.</param>
+    /// <param name="environment">What the silo is part of.</param>
+    /// <param name="links">The replica's links, for their counters; null if it has none.</param>
     /// <param name="replica">The silo's replica.</param>
     /// <param name="storage">Where the data are.</param>
     /// <param name="snapshots">Takes and restores snapshots; null for a server that cannot.</param>
     /// <param name="folder">The silo's own folder; null if it has none.</param>
     /// <param name="loggers">For the gateway.</param>
     public static GatewayServer Create(
-        CoordSettings settings, ISiloHost host, ReplicaHost replica, ReplicaStorage storage, SnapshotAdmin? snapshots,
-        string? folder, ILoggerFactory loggers)
+        CoordSettings settings, SiloEnvironment environment, IMemberLinks? links, ReplicaHost replica,
+        ReplicaStorage storage, SnapshotAdmin? snapshots, string? folder, ILoggerFactory loggers)
     {
-        // A server whose data are in memory has no folder of its own, and a token only where the settings want one.
-        string? tokenFile = settings.AdminPort == 0 || (folder is null && settings.AdminTokenFile.Length == 0) ? null
-            : AdminAuthority.PrepareToken(settings, folder ?? "");
         var surroundings = new SiloSurroundings
         {
             Storage = storage,
-            LinkCounters = () => host.LinkCounters,
-            GrainLinkDrops = () => host.GrainLinkDrops,
-            GrainRefusals = () => host.GrainRefusals,
-            IsInCluster = () => host.IsInCluster,
-            IsStorageAnswering = () => host.IsStorageAnswering,
+            LinkCounters = () => links?.Counters,
+            GrainLinkDrops = () => links?.Drops,
+            GrainRefusals = environment.GrainRefusals,
+            IsInCluster = environment.IsInCluster,
+            IsStorageAnswering = () => (storage.Disk as RecordDisk)?.IsAnswering,
         };
         return new GatewayServer(
             OptionsOf(settings, ListenAddress.Parse(settings)) with
             {
                 OpenStream = replica.Sockets.Open,
-                Key = host.Key,
+                Key = environment.Key,
             },
             replica.Pump, loggers, new ReplicaReport(replica, settings, surroundings), snapshots,
-            new AdminAuthority(replica.Pump, tokenFile, replica.Audit), new ReplicaTreeReader(replica.Pump))
+            AdminAuthority.Of(settings, folder, () => replica), new ReplicaTreeReader(replica.Pump))
         {
             Namespaces = () => replica.Namespaces,
         };
     }
 
     /// <summary>A gateway that passes its connections on to a replica elsewhere. It does not listen yet.</summary>
-    public static GatewayServer CreateCarrier(CoordSettings settings, ICoordFrontend carrier, ILoggerFactory loggers) =>
-        new(OptionsOf(settings, ListenAddress.Parse(settings)), carrier, loggers);
+    public static GatewayServer CreateCarrier(
+        CoordSettings settings, ICoordFrontend carrier, IMovingReplica replica, IAdminAuthority authority,
+        SiloEnvironment environment, ILoggerFactory loggers) => new(
+        OptionsOf(settings, ListenAddress.Parse(settings)) with { Key = environment.Key }, carrier, loggers, replica,
+        authority: authority);
+
+    /// <summary>Waits until a gateway has opened a port.</summary>
+    /// <exception cref="StartupException">The port is not available.</exception>
+    public static async Task BindAsync(Task binding)
+    {
+        try
+        {
+            await binding;
+        }
+        catch (GatewayBindException e)
+        {
+            throw new StartupException(e.Message, e);
+        }
+    }
 
     private static GatewayOptions OptionsOf(CoordSettings settings, IPEndPoint listenOn) => new()
     {

@@ -256,7 +256,7 @@ internal sealed class Handshake(
 
     // An unlisted member may be left over from a group that was emptied on purpose. It must not stop the new one.
     private bool MayCallEmpty(ReplicaId member) => admissionOf(member) == Admission.Peer
-        && (options.Founders.Contains(member) || options.Peers.ContainsKey(member) || options.IsDiscovering());
+        && (options.Founders.Contains(member) || options.Peers.ContainsKey(member));
 
     private Verdict JudgeEnsemble(Hello hello) =>
         hello.Version != Hello.CurrentVersion ? Verdict.OtherVersion
@@ -270,10 +270,7 @@ internal sealed class Handshake(
         bool tells = isNew && !hello.Founders.IsEmpty;
         // A known member with another tree has lost its directory, and the registry says so.
         bool tellsTree = !registry.Knows(hello.From);
-        bool isExpected = options.ExpectedFounders.Count == 0 || options.ExpectedFounders.Contains(hello.From)
-            || registry.Knows(hello.From);
-        return !tells ? Verdict.Welcome
-            : _founders.IsEmpty ? (isExpected ? Verdict.Welcome : Verdict.OtherFounders)
+        return !tells || _founders.IsEmpty ? Verdict.Welcome
             : hello.Founders != _founders ? Verdict.OtherFounders
             : tellsTree && hello.FirstTree != options.FirstTree ? Verdict.OtherFirstTree
             : Verdict.Welcome;
@@ -357,7 +354,6 @@ internal sealed class Handshake(
             "it has seen newer data of this member, so this data directory is an old copy. Unless the link comes "
             + "back at once, stop this member, put the newest directory back and start it again. If there is none, "
             + "give it an empty directory and a new id",
-        Verdict.OtherFounders when answer.Founders.IsEmpty => DescribeUnexpected(options.Self, _founders, answer.From),
         Verdict.OtherFounders =>
             $"its ensemble began with the members {answer.Founders}, but this member's with {_founders}. "
             + TwoGroups,
@@ -365,11 +361,6 @@ internal sealed class Handshake(
         Verdict.RunsAlready => DescribeClone(options.Self),
         _ => $"it refuses this member ({answer.Verdict}); its log says more",
     };
-
-    private static string DescribeUnexpected(ReplicaId founder, Founders founders, ReplicaId joiner) =>
-        $"member {founder} began a group with the voters {founders}, but Coord:Voters of member {joiner} does not list "
-        + $"it. If the list of member {joiner} is wrong, correct it. If member {founder} began a second group by "
-        + "mistake, start it with the right list, an empty directory and a new id. Its writes are then lost";
 
     private static string DescribeClone(ReplicaId member) =>
         $"another process is still linked as member {member}. After a crash, that ends within seconds. If it lasts, "
@@ -395,7 +386,6 @@ internal sealed class Handshake(
             $"member {hello.From} has less data than before, so its data directory is an old copy. Unless the link "
             + "comes back at once, stop it, put its newest directory back and start it again. If there is none, "
             + "remove it and add it under a new id with an empty directory",
-        Verdict.OtherFounders when _founders.IsEmpty => DescribeUnexpected(hello.From, hello.Founders, options.Self),
         Verdict.OtherFounders =>
             $"the ensemble of member {hello.From} began with the members {hello.Founders}, but this member's with "
             + $"{_founders}. {TwoGroups}",

@@ -26,12 +26,14 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
 
     public async Task InitializeAsync()
     {
+        string key = Tcp.EnsembleKey.NewText();
+        string[] members = [.. FreePorts.Find(3).Select(static port => $"127.0.0.1:{port}")];
         for (int id = 1; id <= 3; id++)
         {
             var settings = new CoordSettings
             {
-                ReplicaId = id, Voters = "1,2,3", DataDirectory = Path.Combine(_folder, $"{id}"),
-                ClusterDirectory = Path.Combine(_folder, "cluster"), ClientPort = FreePorts.Find(),
+                Cluster = string.Join(',', members), MemberAddress = members[id - 1], EnsembleKey = key,
+                DataDirectory = Path.Combine(_folder, $"{id}"), ClientPort = FreePorts.Find(),
                 SiloPort = FreePorts.Find(), GrainClientPort = FreePorts.Find(), ElectionTimeoutMs = 3000,
                 NamespaceMemoryBytes = id == 1 ? 1 : 2L << 30, MaxSessionTimeoutMs = 180_000,
                 SuperDigest = Tree.CallerIdentities.DigestId("super:secret"),
@@ -44,6 +46,7 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
         await Task.WhenAll(_silos.Select(static one => one.Silo.Started)).Soon();
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder.UseOrleansClient(orleans => orleans
+            .UseCoordCluster(coord => (coord.Members, coord.Key, coord.KeepClustering) = (members[0], key, true))
             .UseStaticClustering(new IPEndPoint(IPAddress.Loopback, _silos[0].Settings.GrainClientPort))
             .Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "coord"));
         _orleans = builder.Build();

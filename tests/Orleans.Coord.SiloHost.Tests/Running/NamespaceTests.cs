@@ -18,7 +18,7 @@ public sealed class NamespaceTests : IAsyncLifetime
 
     private readonly string _folder = Directory.CreateTempSubdirectory("coord-grid-").FullName;
     private readonly int _port = FreePorts.Find();
-    private readonly int _grainPort = FreePorts.Find();
+    private readonly int _memberPort = FreePorts.Find();
     private SiloComposition _running = null!;
 
     public async Task InitializeAsync()
@@ -26,7 +26,7 @@ public sealed class NamespaceTests : IAsyncLifetime
         var settings = new CoordSettings
         {
             DataDirectory = _folder, ClientPort = _port, NamespaceMemoryBytes = 2L << 30, MaxSessionTimeoutMs = 180_000,
-            GrainClientPort = _grainPort,
+            LinkPort = _memberPort,
         };
         _running = await SiloComposition.OpenAsync(SiloDescription.Of(settings), NullLoggerFactory.Instance);
         await _running.ServeAsync(CancellationToken.None).Soon();
@@ -198,8 +198,7 @@ public sealed class NamespaceTests : IAsyncLifetime
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder.UseOrleansClient(orleans => orleans
-            .UseStaticClustering(new IPEndPoint(IPAddress.Loopback, _grainPort))
-            .Configure<ClusterOptions>(cluster => cluster.ClusterId = cluster.ServiceId = "coord"));
+            .UseCoordCluster($"127.0.0.1:{_memberPort}", Path.Combine(_folder, "ensemble.key")));
         IHost host = builder.Build();
         await host.StartAsync();
         return host;

@@ -39,7 +39,7 @@ internal static class Ensemble
             : config.IsEmpty
             ? throw new CliException(
                 "This server runs alone, or its group has no list of members yet. To let a single silo grow, "
-                + "restart it with --cluster and its own address, or with Coord:Members=1=HOST:PORT or Coord:Voters=1.")
+                + "restart it with --cluster and its own address, or with Coord:Members=1=HOST:PORT.")
             : config;
     }
 

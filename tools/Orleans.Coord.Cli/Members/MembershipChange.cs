@@ -53,7 +53,7 @@ internal static class MembershipChange
             + "setting Coord:SuperDigest holds that digest, which `coord member digest super:PASSWORD` prints.",
         CoordErrorCode.Unimplemented =>
             "This server runs alone. To let it grow, restart it with --cluster and its own address, or with "
-            + "Coord:Members=1=HOST:PORT or Coord:Voters=1.",
+            + "Coord:Members=1=HOST:PORT.",
         CoordErrorCode.NewConfigNoQuorum =>
             "The remaining voters that are up would not be a majority, so the ensemble would stop. Or a namespace "
             + "still needs that silo, which `coord namespace list` shows. Nothing was changed.",

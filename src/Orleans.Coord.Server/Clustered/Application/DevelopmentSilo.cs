@@ -1,10 +1,8 @@
 using System.Net;
-using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
-using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.Server.Clustered;
 
@@ -17,9 +15,7 @@ internal sealed partial class DevelopmentSilo
     private readonly string _folder = Path.GetFullPath("coord-data");
 
     // The usual port lets other programs find it. Nothing depends on it, so a second application takes another.
-    private readonly string _address = ClusterEntry.Format(
-        "127.0.0.1",
-        FreePorts.IsFree(ClusterList.DefaultPort, IPAddress.Loopback) ? ClusterList.DefaultPort : FreePorts.Find());
+    private readonly string _address = ClusterEntry.Format("127.0.0.1", FreePorts.Prefer(ClusterList.DefaultPort));
 
     private string KeyFile => Path.Combine(_folder, "ensemble.key");
 
@@ -28,13 +24,16 @@ internal sealed partial class DevelopmentSilo
     {
         try
         {
-            CreateFolder();
+            OwnKey.In(_folder);
+            // The folder usually lies in a project's sources.
+            File.WriteAllText(Path.Combine(_folder, ".gitignore"), "*\n");
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        catch (Exception e) when (e is StartupException or IOException or UnauthorizedAccessException)
         {
             throw new CoordServerException(
-                $"UseCoordCluster() keeps its data in {_folder}, but cannot write there: {e.Message} Start the "
-                + "application in another directory, or give UseCoordCluster members, a key and a data directory.", e);
+                $"UseCoordCluster() keeps its data in {_folder}, but cannot write there: "
+                + $"{e.GetBaseException().Message} Start the application in another directory, or give "
+                + "UseCoordCluster members, a key and a data directory.", e);
         }
 
         (options.Members, options.KeyFile, options.DataDirectory) = (_address, KeyFile, Path.Combine(_folder, "data"));
@@ -65,26 +64,6 @@ internal sealed partial class DevelopmentSilo
     /// </summary>
     public static Task EndFormerSiloAsync(IServiceProvider services) =>
         services.GetRequiredService<LivenessTable>().DeclareEndedAsync(CancellationToken.None);
-
-    private void CreateFolder()
-    {
-        if (new FileInfo(KeyFile) is { Exists: true, Length: > 0 })
-        {
-            return;
-        }
-
-        Directory.CreateDirectory(_folder);
-        // The folder usually lies in a project's sources.
-        File.WriteAllText(Path.Combine(_folder, ".gitignore"), "*\n");
-        var onlyOwner = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            onlyOwner.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        using var file = new FileStream(KeyFile, onlyOwner);
-        file.Write(Encoding.ASCII.GetBytes(EnsembleKey.NewText() + "\n"));
-    }
 
     [LoggerMessage(
         1162, LogLevel.Information,

@@ -39,9 +39,6 @@ internal sealed partial class LivenessTable(
     /// <summary>Learns that the table has lost this silo. Orleans ignores that, but new silos cannot find it.</summary>
     public Action<string>? Lost { get; init; }
 
-    /// <summary>The table itself, for callers who know that a silo has ended.</summary>
-    public IMembershipTable Stored => stored;
-
     /// <summary>Puts this class in front of the table that the clustering has registered.</summary>
     public static void Use(IServiceCollection services, Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
@@ -59,7 +56,7 @@ internal sealed partial class LivenessTable(
             return new LivenessTable(
                 (IMembershipTable)(table.ImplementationInstance ?? table.ImplementationFactory?.Invoke(provider)
                     ?? ActivatorUtilities.CreateInstance(provider, table.ImplementationType!)),
-                provider.GetRequiredService<Liveness>(), MemberOf, member => silo?.Links.Hears(member) == true,
+                provider.GetRequiredService<Liveness>(), MemberOf, member => silo?.Hears(member) == true,
                 TimeProvider.System, loggersOf(provider).CreateLogger("Orleans.Coord.Silo"))
             {
                 Self = provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,

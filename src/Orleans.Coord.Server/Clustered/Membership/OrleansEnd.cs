@@ -43,7 +43,7 @@ internal sealed partial class OrleansEnd(ILoggerFactory loggers, bool canRejoin)
 
         SiloLog.OrleansEnded(_logger, reason);
         loggers.Dispose();
-        // Ends at once, because another silo may already run this one's replica.
+        // Ends at once, because another silo may already own the log.
         using var self = Process.GetCurrentProcess();
         self.Kill();
     }

@@ -20,6 +20,7 @@ internal sealed partial class ClusterBootstrap
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
 
     private readonly ClusterList _list;
+    private readonly MemberPorts? _ports;
 
     // Its id is 0 if the list only says where to join.
     private readonly ClusterEntry _own;
@@ -32,7 +33,16 @@ internal sealed partial class ClusterBootstrap
     public ClusterBootstrap(CoordSettings given, bool hasClientAddress)
     {
         _list = ClusterList.Of(given);
-        Ports = MemberPorts.Of(given);
+        // Members may have no key. Such silos cannot ask each other, so only their links check how they began.
+        _ports = _list.Own is null || given.ReplaceLostMember || PeerSecurity.IsChosen(given)
+            ? MemberPorts.Of(given)
+            : null;
+        if (_list.Own is { } named)
+        {
+            (_own, Settings) = (named, given);
+            return;
+        }
+
         bool joins = given.Join || (given.JoinIfUnlisted && EntriesOfThisMachine(given, _list).Length == 0);
         _own = joins ? JoinerOf(given, _list) : FindOwn(given, _list);
         CoordSettings placed = WithEndpoints(given, _own.Host, Others, _own.Port == ClusterList.DefaultPort);
@@ -54,7 +64,10 @@ internal sealed partial class ClusterBootstrap
         [_own with { Host = PeerSecurity.IsLoopback(_own.Host) ? _own.Host : "127.0.0.1" }, .. Others],
         prefersFirst: true);
 
-    private MemberPorts Ports { get; }
+    /// <summary>Whether a new silo gets its id from the group. Otherwise it waits until an operator adds it.</summary>
+    public bool AsksForId => _list.Own is null;
+
+    private MemberPorts Ports => _ports!;
 
     private IEnumerable<ClusterEntry> Others => _list.Entries.Where(entry => entry.Id != _own.Id);
 
@@ -101,13 +114,22 @@ internal sealed partial class ClusterBootstrap
             return Resume(storage, isFounder: founders.Count > 0);
         }
 
+        if (_ports is null || (Settings.Join && !AsksForId))
+        {
+            return (_own.Id, Settings.Join, MembersOf(_own.Id, Others));
+        }
+
         _founds = !Settings.Join && await MayFoundAsync(name, cancelled);
         if (_founds)
         {
             return (_own.Id, false, MembersOf(_own.Id, Others));
         }
 
-        var joiner = new Joiner(Ports, name, _own, ClientsText, logger)
+        // The others know a member by a real address, even if it lists itself as 0.0.0.0.
+        ClusterEntry own = IPAddress.TryParse(_own.Host, out IPAddress? any) && ListenAddress.IsWildcard(any)
+            ? _own with { Host = ThisMachine.AddressFor(null, Others.Select(static one => one.Host)).ToString() }
+            : _own;
+        var joiner = new Joiner(Ports, name, own, ClientsText, logger)
         {
             Replaces = Settings.ReplaceLostMember && !ThisMachine.MayBeAnother(_own.Host, ChosenAddress(Settings).Host),
         };
@@ -150,6 +172,12 @@ internal sealed partial class ClusterBootstrap
     {
         get
         {
+            // Curator follows this address. A silo that is alone is often behind a container's published port.
+            if (_list.Own is not null || Settings.IsLone)
+            {
+                return _own.Clients;
+            }
+
             IPAddress listening = ListenAddress.Parse(Settings).Address;
             bool isOwnHost = ListenAddress.IsWildcard(listening) || Settings.SiloAddress == listening.ToString()
                 || (!IPAddress.IsLoopback(listening) && ListenAddress.IsWildcard(ListenAddress.ForSilos(Settings)));
@@ -205,6 +233,12 @@ internal sealed partial class ClusterBootstrap
 
     private (int Id, bool Joins, Members Members) Resume(ReplicaStorage storage, bool isFounder)
     {
+        if (_list.Own is not null && (isFounder || Settings.Join))
+        {
+            // Opening the directory checks that it is this member's.
+            return (_own.Id, Settings.Join, MembersOf(_own.Id, Others));
+        }
+
         // Imported and restored data have no owner yet.
         int id = DirectoryOwner.Find(storage.Path, storage.Disk)?.Member.Value ?? _own.Id;
         if (id == 0)
@@ -258,7 +292,7 @@ internal sealed partial class ClusterBootstrap
             + $"that runs, use --join {address} instead.";
         int[] ids = [.. _list.Entries.Select(static entry => entry.Id).Order()];
         return Joiner.OtherCluster(answer, name)
-            ?? (other.List.Length > 0 && other.List != _list.ToString()
+            ?? (_list.Own is null && other.List.Length > 0 && other.List != _list.ToString()
                 ? $"The list of members differs: {address} has {other.List}, but this silo has {_list}. {advice}"
                 : other.Founders.Length > 0 && !other.Founders.Order().SequenceEqual(ids)
                 ? $"The data of {address} began with the members {string.Join(',', other.Founders)}, so this silo "
@@ -267,7 +301,7 @@ internal sealed partial class ClusterBootstrap
     }
 
     private Members MembersOf(int id, IEnumerable<ClusterEntry> others) => new(
-        others.Where(other => other.Id != id).Select(static other => other.ToMember(""))
+        others.Where(other => other.Id != id).Select(static other => other.ToMember(other.Clients))
             .Append((_own with { Id = id }).ToMember(ClientsText)));
 
     [LoggerMessage(

@@ -78,14 +78,6 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
             {
                 throw new StartupException(why);
             }
-
-            if (answer.Member is { Voters.Length: > 0 } other)
-            {
-                throw new StartupException(
-                    $"The silos of {answer.Asked.Address} find each other through a database or a folder. Start this "
-                    + $"one without --join, with Coord:Voters={other.Voters}, a new Coord:ReplicaId, and their "
-                    + "Coord:Database or Coord:ClusterDirectory.");
-            }
         }
     }
 

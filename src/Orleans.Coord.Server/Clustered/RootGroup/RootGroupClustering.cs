@@ -26,7 +26,7 @@ internal sealed partial class RootGroupClustering(
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
 
-    // Set when Orleans asks for its membership table, which is before any provider connects.
+    // Null in a silo without a replica, and in an Orleans client.
     private volatile LocalReplicas? _own;
 
     // That of the present Orleans silo. The program makes another one when it rejoins its cluster.
@@ -35,21 +35,28 @@ internal sealed partial class RootGroupClustering(
     // Holders of the key may change namespaces.
     private CatalogAccess Access => new(options => Configure(options, Permissions.Read, root: ""));
 
-    /// <summary>Gives a silo its membership, its lifelines, and TLS at its two ports.</summary>
-    public void AddMembership(ISiloBuilder silo, CoordSettings settings)
+    /// <summary>Lets the sessions of a member's silo use its own replica, without a socket.</summary>
+    public void Prefer(LocalReplicas own) => _own = own;
+
+    /// <summary>Gives a silo TLS at its two ports.</summary>
+    public void ProtectPorts(ISiloBuilder silo)
+    {
+        var tls = new OrleansTls(ports.Certificates);
+        silo.Configure<SiloConnectionOptions>(tls.ProtectSilos).Configure<SiloConnectionOptions>(tls.ProtectGateway);
+    }
+
+    /// <summary>Gives a silo its membership and its lifelines. Call <see cref="ProtectPorts"/> first.</summary>
+    public void AddMembership(ISiloBuilder silo)
     {
         // Anybody may see the silos, as in /zookeeper/config. Only holders of the key change them.
         silo.UseCoordClustering(options => Configure(options, Permissions.Read));
         silo.Services.AddSingleton(provider =>
         {
-            _own = prefersFirst ? provider.GetRequiredService<LocalReplicas>() : null;
             CancellationToken stopping = StoppingOf(provider);
             return new LivenessTable.RootGroup(
                 () => UntilServedAsync(provider, stopping),
                 provider.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value.ProbeTimeout, stopping);
         });
-        var tls = new OrleansTls(ports.Certificates);
-        silo.Configure<SiloConnectionOptions>(tls.ProtectSilos).Configure<SiloConnectionOptions>(tls.ProtectGateway);
         AddLifelines(silo);
     }
 
@@ -67,7 +74,7 @@ internal sealed partial class RootGroupClustering(
             (services, logger) => providers.WarnOfUnusedDataAsync(services, Root, logger));
     }
 
-    /// <summary>Lets an Orleans client find the silos, and connect to them with TLS.</summary>
+    /// <summary>Lets an Orleans client find the silos in the tree.</summary>
     public void AddGateways(IClientBuilder client)
     {
         client.UseCoordClustering(options => Configure(options, Permissions.Read));
@@ -76,6 +83,11 @@ internal sealed partial class RootGroupClustering(
         client.Services.AddSingleton<IGatewayListProvider>(provider => new Gateways(
             (IGatewayListProvider)ActivatorUtilities.CreateInstance(provider, stored.ImplementationType!),
             () => RequireKeyAsync(StoppingOf(provider))));
+    }
+
+    /// <summary>Lets an Orleans client connect to the silos with TLS, and change namespaces.</summary>
+    public void AddKey(IClientBuilder client)
+    {
         client.Services.AddSingleton(Access);
         client.Configure<ClientConnectionOptions>(
             options => options.ConfigureConnection(new OrleansTls(ports.Certificates).Dial));

@@ -87,7 +87,6 @@ internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHos
         settings.ReplicaId,
         name,
         settings.HasCluster && !settings.Join ? ClusterList.Of(settings).ToString() : "",
-        settings.Voters,
         [.. replica.Founders.Select(static id => (int)id.Value)],
         [.. AllIds.Where(memory.Knows).Select(static id => (int)id.Value)],
         [.. own.Machine.Ensemble.Removed.Select(static gone => (int)gone.Id)],

@@ -7,13 +7,12 @@ namespace Orleans.Coord.Server.Silo;
 /// <param name="Id">The member.</param>
 /// <param name="Name">The name of its group.</param>
 /// <param name="List">Its <c>Coord:Cluster</c>; empty if it has none, or if it joined the group.</param>
-/// <param name="Voters">Its <c>Coord:Voters</c>; empty unless its group finds each other through Orleans.</param>
 /// <param name="Founders">The voters that its data began with; empty if it joined later.</param>
 /// <param name="Met">The members whose data directories it knows.</param>
 /// <param name="Removed">The ids that the group has removed.</param>
 /// <param name="Config">Its <c>/zookeeper/config</c>; empty unless it serves.</param>
 internal sealed record MemberDescription(
-    int Id, string Name, string List, string Voters, int[] Founders, int[] Met, int[] Removed, string Config)
+    int Id, string Name, string List, int[] Founders, int[] Met, int[] Removed, string Config)
 {
     /// <summary>The members that it has a link with, in either direction. Null before 0.4.0.</summary>
     public int[] Heard { get; init; } = [];

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
@@ -8,17 +7,16 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.Server.Silo;
 
 /// <summary>
-/// What this member remembers about the other members' data and addresses. Changes are on the disk within a second, or
-/// in a database within ten.
+/// What this member remembers about the other members' data. Changes are on the disk within a second.
 /// </summary>
 internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkItem, IDisposable
 {
-    private readonly TimeSpan _saveEvery;
+    private static readonly TimeSpan _saveEvery = TimeSpan.FromSeconds(1);
+
     private readonly ReplicaStorage _storage;
     private readonly PeerRegistry _registry;
     private readonly Term? _rolledBackTo;
     private readonly ConcurrentDictionary<ReplicaId, PeerJudgement> _judgements = [];
-    private readonly Lock _savingAddresses = new();
 
     // Not a Timer, which throws if a late report changes it after it is disposed.
     private readonly ITimer _saver;
@@ -29,10 +27,6 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
     // Reports that are not saved yet. Only one save runs at a time, because a disk that hangs would block them all.
     private int _unsaved;
 
-    private string? _source;
-    private volatile IReadOnlyDictionary<ReplicaId, IPEndPoint> _addresses = new Dictionary<ReplicaId, IPEndPoint>();
-    private IReadOnlyDictionary<ReplicaId, IPEndPoint>? _savedAddresses;
-
     /// <summary>Reads what the disk has.</summary>
     /// <param name="storage">The member's data.</param>
     /// <param name="parks">Whether its thread ends while it is idle.</param>
@@ -40,7 +34,6 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
     public PeerMemory(ReplicaStorage storage, bool parks = false)
     {
         _writer = new StandbyThread("coord peers", parks);
-        _saveEvery = TimeSpan.FromSeconds(storage.Disk is RecordDisk ? 10 : 1);
         _storage = storage;
         _registry = new PeerRegistry(storage.Path, storage.Disk);
         Tenure = DirectoryOwner.TenureOf(storage.Path, storage.Disk);
@@ -51,9 +44,6 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
     }
 
     public IReadOnlyList<ReplicaId> RefusedBy => _registry.RefusedBy;
-
-    /// <summary>Where the members listen, including this one. Empty without <see cref="KeepAddresses"/>.</summary>
-    public IReadOnlyDictionary<ReplicaId, IPEndPoint> Addresses => _addresses;
 
     Term? IPeerMemory.RolledBackTo => _rolledBackTo;
 
@@ -70,24 +60,6 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
     public void Hear(ReplicaId member, ulong incarnation) => _registry.Hear(member, incarnation);
 
     public void Follow(EnsembleConfig listed) => _registry.Follow(listed);
-
-    /// <summary>Reads <see cref="Addresses"/> from the disk, and saves them from now on.</summary>
-    /// <param name="source">See <see cref="LinkAddresses.Read"/>.</param>
-    public void KeepAddresses(string source)
-    {
-        _savedAddresses = _addresses = LinkAddresses.Read(_storage.Path, _storage.Disk, source);
-        _source = source;
-    }
-
-    /// <summary>Replaces <see cref="Addresses"/>, if they are kept.</summary>
-    public void NoteAddresses(IReadOnlyDictionary<ReplicaId, IPEndPoint> addresses)
-    {
-        if (_source is not null && !addresses.ToHashSet().SetEquals(_addresses))
-        {
-            _addresses = addresses;
-            SaveSoon();
-        }
-    }
 
     public void NoteAnswer(ReplicaId member, bool isRefused) => _registry.NoteAnswer(member, isRefused);
 
@@ -156,14 +128,6 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
         try
         {
             _registry.Save();
-            lock (_savingAddresses)
-            {
-                if (_source is not null && _addresses is var addresses && addresses != _savedAddresses)
-                {
-                    LinkAddresses.Write(_storage.Path, _storage.Disk, _source, addresses);
-                    _savedAddresses = addresses;
-                }
-            }
         }
         catch (StorageException)
         {
@@ -176,9 +140,4 @@ internal sealed class PeerMemory : IPeerMemory, IPeerRegistry, IThreadPoolWorkIt
 /// <param name="Founders">The first voters; empty for a member that joined later.</param>
 /// <param name="IsFirstRun">Whether the data were empty at this start.</param>
 /// <param name="FirstTree">See <see cref="Wal.FirstTree.Read"/>.</param>
-internal sealed record Beginning(IReadOnlyList<ReplicaId> Founders, bool IsFirstRun, ulong FirstTree)
-{
-    /// <summary>The first voters in the form that grains compare.</summary>
-    public static string TextOf(IEnumerable<ReplicaId> founders) =>
-        string.Join(',', founders.Select(static one => one.Value).Order());
-}
+internal sealed record Beginning(IReadOnlyList<ReplicaId> Founders, bool IsFirstRun, ulong FirstTree);

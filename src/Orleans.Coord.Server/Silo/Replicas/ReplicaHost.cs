@@ -136,7 +136,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <exception cref="StartupException">The audit log cannot be written.</exception>
     public static ReplicaHost Open(
         CoordSettings settings, ReplicaStorage storage, ILoggerFactory loggers, TimeProvider? time = null,
-        bool isStandIn = false, SharedByMembers? shared = null)
+        SharedByMembers? shared = null)
     {
         var meters = new SiloMeters();
         long begun = Stopwatch.GetTimestamp();
@@ -150,8 +150,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         DataDirectory directory = DataDirectory.Open(storage.Path, options, storage.Disk);
         try
         {
-            // A stand-in has no clients, and the silo that runs it has an audit log of its own.
-            AuditLog? audit = isStandIn ? null : AuditLog.Open(settings, loggers);
+            AuditLog? audit = AuditLog.Open(settings, loggers);
             return new ReplicaHost(settings, directory, meters, loggers, time ?? TimeProvider.System, audit, shared)
             {
                 _tree = ReadTree(directory),
@@ -209,8 +208,13 @@ internal sealed class ReplicaHost : IAsyncDisposable
             // Two unrelated logs may agree in index and term, so Raft would not tell them apart.
             throw new StartupException(
                 $"{Directory.Path} holds a group of its own, so this silo cannot join another one. To join, give it an "
-                + "empty directory and a new id. To serve these data, remove Coord:Join, or name only this member in "
-                + "Coord:Voters.");
+                + "empty directory and a new id. To serve these data, remove Coord:Join.");
+        }
+
+        if (_settings.IsLone)
+        {
+            // With a key of its own, this silo would wait for the other members for ever.
+            LoneMember.Require(replica.Raft.Configuration, options.Id);
         }
 
         Meters.Service.Opened(replica, _openTicks, Stopwatch.GetTimestamp() - begun);

@@ -1,5 +1,6 @@
 // An Orleans silo with the whole ensemble inside: grains and ZooKeeper clients see one tree, which outlives the silo.
 using System.Globalization;
+using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -8,9 +9,12 @@ using Orleans.Coord.Server;
 
 HostApplicationBuilder builder = Host.CreateApplicationBuilder();
 builder.UseOrleans(silo => silo
-    .UseLocalhostClustering(int.Parse(args[0]), int.Parse(args[1]))
-    .AddCoord(coord =>
+    .UseLocalhostClustering(int.Parse(args[0]), gatewayPort: 0)
+    .UseCoordCluster(coord =>
     {
+        coord.KeepClustering = true;
+        coord.Members = "127.0.0.1:" + args[1];
+        coord.Key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         coord.DataDirectory = args[2];
         coord.ClientPort = int.Parse(args[3]);
     }));

@@ -2,7 +2,6 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Server.Silo;
-using Orleans.Coord.Tcp;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Owner;
@@ -13,7 +12,7 @@ namespace Orleans.Coord.Server.Owner;
 /// </summary>
 /// <param name="disk">Not claimed yet.</param>
 /// <param name="note">What the claim writes.</param>
-internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
+internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note) : IAsyncDisposable
 {
     // The data must be found again under any ClusterId.
     private const string Folder = "/coord";
@@ -50,12 +49,6 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
     /// <summary>Completes with the reason when the replica has failed, or another silo has taken over.</summary>
     public Task<Exception> Failure => field ??= Task.WhenAny(_pulse!, Silo!.Failure!).Unwrap()!;
 
-    IReadOnlyList<ReplicaId> ISiloHost.Voters { get; } = [new(1)];
-
-    PeerCounters? ISiloHost.LinkCounters => null;
-
-    bool? ISiloHost.IsStorageAnswering => disk.IsAnswering;
-
     /// <summary>Claims the head, and loads the replica. Returns false if the head has changed meanwhile.</summary>
     /// <param name="watched">The head as it was read; null if there was none.</param>
     /// <param name="isKnown">See <see cref="Ownership.IsHeadKnown"/>.</param>
@@ -82,7 +75,7 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
         }
 
         Silo = await OnOwnThread(() => RunningSilo.Open(
-            settings with { FeatureLevel = note.Level }, this, loggers, storage, new() { IsEmbedded = true }));
+            settings with { FeatureLevel = note.Level }, links: null, loggers, storage, new() { IsEmbedded = true }));
         Silo.Replica.Pump.Inspect(static replica => replica.Reachable(true));
         return await Task.WhenAny(Silo.Replica.Pump.Serving, Failure).WaitAsync(stop) == Failure
             ? throw await Failure
@@ -124,14 +117,6 @@ internal sealed class Tenure(RecordDisk disk, OwnerNote note) : ISiloHost
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         _over.Dispose();
     }
-
-    bool? ISiloHost.IsLinkedTo(ReplicaId member) => null;
-
-    IPeerTransport? ISiloHost.OpenLinks(ReplicaHost replica, PeerMemory memory, Beginning beginning) => null;
-
-    Task ISiloHost.StartAsync(ReplicaHost replica) => Task.CompletedTask;
-
-    ValueTask ISiloHost.StopAsync() => default;
 
     // All of this waits for the store, whose calls need the thread pool.
     private static Task<T> OnOwnThread<T>(Func<T> work) =>

@@ -1,12 +1,11 @@
 using System.Collections.Concurrent;
-using Microsoft.Extensions.Logging;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Clustered;
+namespace Orleans.Coord.Server.Grid;
 
 /// <summary>
 /// Decides from which members a replica accepts messages. It refuses a member that was removed, that has other data
@@ -14,7 +13,7 @@ namespace Orleans.Coord.Server.Clustered;
 /// </summary>
 internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
 {
-    // Every call checks this first, because a judgement may wait for the database.
+    // Every call checks this first, because a judgement may wait for the disk.
     private readonly ConcurrentDictionary<ReplicaId, PeerIdentity> _welcome = [];
     private readonly Lock _judging = new();
 
@@ -23,13 +22,8 @@ internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
         directory.Incarnation, directory.Generation, Run: (ulong)Random.Shared.NextInt64(1, long.MaxValue),
         directory.Log.LastIndex.Value);
 
-    /// <summary>The links of a member that began with these voters.</summary>
-    public static GrainPeerTransport LinksOf(ReplicaId id, IEnumerable<ReplicaId> founders, ILoggerFactory loggers) =>
-        new(id, loggers) { Founders = Beginning.TextOf(founders) };
-
     /// <summary>The replica as its grain sees it, with this object as its judge.</summary>
-    public LocalReplica Guard(ReplicaId id, ReplicaPump pump) =>
-        new(id, pump, pump, Admit) { Founders = links.Founders, HasMet = memory.Knows, HasAdmitted = HasAdmitted };
+    public LocalReplica Guard(ReplicaId id, ReplicaPump pump) => new(id, pump, pump, Admit) { HasAdmitted = HasAdmitted };
 
     /// <summary>Whether to take envelopes from a member.</summary>
     public bool Admit(ReplicaId peer, PeerIdentity shown)

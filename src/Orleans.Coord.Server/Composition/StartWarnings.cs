@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Server.Silo;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Server.Composition;
 
 /// <summary>What a silo tells its operator at the start.</summary>
 internal static partial class StartWarnings
@@ -24,17 +24,12 @@ internal static partial class StartWarnings
                 + "certificates instead.");
         }
 
-        if (silo.Owner != OrleansOwner.None && ListenAddress.IsWildcard(ListenAddress.ForSilos(settings)))
+        if ((silo.HasOwnOrleans || silo.HasTableInTree) && ListenAddress.IsWildcard(ListenAddress.ForSilos(settings)))
         {
             ForeignAddress(log, settings.SiloAddress);
         }
 
         Authentication.Warn(log, settings);
-        foreach ((string name, string reason) in silo.Unused)
-        {
-            SiloLog.RetiredSetting(log, name, reason);
-        }
-
         if (settings.UsableConnections < settings.MaxConnections)
         {
             SiloLog.FewFiles(log, settings.UsableConnections, settings.MaxConnections);

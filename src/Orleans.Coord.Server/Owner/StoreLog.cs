@@ -1,0 +1,123 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Gateway;
+using Orleans.Coord.Server.Admin;
+using Orleans.Coord.Server.Composition;
+using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Server.Silo;
+
+namespace Orleans.Coord.Server.Owner;
+
+/// <summary>
+/// The log in a store: this silo's <see cref="OwnerSilo"/>, and ports that lead to whichever silo owns the log.
+/// </summary>
+/// <param name="description">What the silo is.</param>
+/// <param name="orleans">Has the store, and reaches the other silos.</param>
+/// <param name="loggers">For the ports.</param>
+internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans, ILoggerFactory loggers)
+    : ILogPlace, IMovingReplica
+{
+    private readonly CancellationTokenSource _stop = new();
+    private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // Only the program has one, for its pid and its admin token.
+    private readonly string? _folder =
+        description.Environment.IsEmbedded ? null : Path.GetFullPath(description.Settings.DataDirectory);
+
+    private volatile OwnerSilo? _silo;
+    private Task _running = Task.CompletedTask;
+    private Task? _closing;
+
+    public RunningSilo? Replica => _silo?.Serving;
+
+    public GatewayServer? Gateway { get; private set; }
+
+    public Task<Exception> Failure => _failure.Task;
+
+    GatewayServer? IMovingReplica.Here => Replica?.Gateway;
+
+    string IMovingReplica.Elsewhere =>
+        Trouble ?? $"The silo at {_silo!.Owner?.Endpoint.Address} owns the log. Ask at its admin port";
+
+    private string? Trouble => _silo is { } silo ? silo.Trouble : "This silo has not joined its Orleans cluster yet.";
+
+    public Task OpenAsync()
+    {
+        if (_folder is not null)
+        {
+            StoreMark.Write(_folder);
+        }
+
+        Gateway = !description.Environment.HasGateway ? null : SiloGateway.CreateCarrier(
+            description.Settings, new OwnerCarrier(() => _silo!), this,
+            AdminAuthority.Of(description.Settings, _folder, () => Replica?.Replica), description.Environment, loggers);
+        return Task.CompletedTask;
+    }
+
+    public Task StartAsync(CancellationToken cancelled)
+    {
+        Pid?.Write();
+        // An application's silo takes part in the log even if its ports are taken, so they open later.
+        return _folder is null ? Task.CompletedTask : SiloGateway.BindAsync(Gateway!.StartAdminAsync(cancelled));
+    }
+
+    public async Task<(long Zxid, int Znodes)?> ServeAsync(CancellationToken cancelled)
+    {
+        IServiceProvider services = await orleans.Started.WaitAsync(cancelled);
+        OwnerSilo silo = _silo = services.GetRequiredService<OwnerSilo>();
+        _running = RunAsync(silo, services.GetRequiredService<ApplicationStore>());
+        await SiloGateway.BindAsync(Gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
+        try
+        {
+            await await Task.WhenAny(silo.Answered, Failure).WaitAsync(cancelled);
+        }
+        catch (CoordServerException e)
+        {
+            throw new StartupException(e.Message, e.InnerException ?? e);
+        }
+
+        return Failure.IsCompleted ? throw new StartupException((await Failure).Message, await Failure) : null;
+    }
+
+    public Task CloseClientsAsync() => _closing ??= CloseOnceAsync();
+
+    public async ValueTask DisposeAsync()
+    {
+        await CloseClientsAsync();
+        Pid?.Delete();
+    }
+
+    // What the probes and the metrics say while another silo owns the log.
+    ValueTask<ServerStatistics?> IServerReport.ReadAsync(ReportParts parts, CancellationToken cancellationToken)
+    {
+        string? trouble = Trouble;
+        return new(new ServerStatistics
+        {
+            Mode = "observer",
+            IsServing = trouble is null,
+            WhyNotReady = trouble,
+            Figures = [.. ReplicaFigures.OfCluster(orleans.IsInCluster)],
+        });
+    }
+
+    ValueTask<bool> IServerReport.EndSessionAsync(long sessionId, CancellationToken cancellationToken) => new(false);
+
+    private PidFile? Pid => _folder is null ? null : new(_folder);
+
+    private async Task RunAsync(OwnerSilo silo, ApplicationStore store)
+    {
+        Task running = Task.Run(() => silo.RunAsync(store, _stop.Token));
+        await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (running.Exception?.InnerException is { } failure)
+        {
+            _failure.SetResult(failure);
+        }
+    }
+
+    private async Task CloseOnceAsync()
+    {
+        await _stop.CancelAsync();
+        await _running;
+        await (Gateway?.DisposeAsync() ?? default);
+    }
+}

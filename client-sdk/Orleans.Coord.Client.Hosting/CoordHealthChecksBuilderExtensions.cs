@@ -28,4 +28,27 @@ public static class CoordHealthChecksBuilderExtensions
             failureStatus,
             tags));
     }
+
+    /// <summary>
+    /// Adds a check that fails while one of the jobs that this application has added has failed or is overdue. All
+    /// hosts of a job fail it together, so do not restart them or take them out of service because of it.
+    /// </summary>
+    /// <param name="builder">The application's health checks.</param>
+    /// <param name="name">The check's name.</param>
+    /// <param name="failureStatus">What to report when it fails; null for degraded.</param>
+    /// <param name="tags">Tags to select checks by; null for none.</param>
+    public static IHealthChecksBuilder AddCoordJobs(
+        this IHealthChecksBuilder builder,
+        string name = "coord-jobs",
+        HealthStatus? failureStatus = null,
+        IEnumerable<string>? tags = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        return builder.Add(new HealthCheckRegistration(
+            name,
+            static provider => new JobsHealthCheck(provider.GetServices<AddedJob>().Select(job =>
+                (job.Name, new CoordJobs(CoordServiceCollectionExtensions.SourceOf(provider, job.ClientKey))))),
+            failureStatus ?? HealthStatus.Degraded,
+            tags));
+    }
 }

@@ -45,6 +45,10 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     /// <param name="error">What <see cref="LeadAsync"/> threw.</param>
     protected virtual bool StandsAgainAfter(Exception error) => error is CoordException or TimeoutException;
 
+    // Runs before each candidacy.
+    private protected virtual Task PrepareAsync(CoordClient client, CancellationToken stoppingToken) =>
+        Task.CompletedTask;
+
     Task IHostedLifecycleService.StartingAsync(CancellationToken cancellationToken)
     {
         _hostStops = cancellationToken.CanBeCanceled ? HostStops.GetOrCreateValue(cancellationToken.WaitHandle) : new();
@@ -99,6 +103,7 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
         try
         {
             await client.WaitForConnectedAsync(stoppingToken).ConfigureAwait(false);
+            await PrepareAsync(client, stoppingToken).ConfigureAwait(false);
             await election.RunAsync(
                 (leadership, lost) => term = LeadOneTermAsync(leadership, lost, stoppingToken), stoppingToken)
                 .ConfigureAwait(false);

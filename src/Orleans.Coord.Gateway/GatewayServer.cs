@@ -75,7 +75,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
         _makeRoutes = front => new AdminRoutes(
             front.Access,
             // The dashboard needs a login. It has its own line for lists, so that strangers cannot block it.
-            !front.HasDashboard || tree is null ? null : new Dashboard(
+            !front.HasDashboard || tree is null ? null : new SiloDashboard(
                 reports, new AdminAnswers(AnswerLine.ForLists(), front.Wire), tree,
                 new TreeWriter(frontend, budgets, options.MaxFrameBytes)),
             routes =>

@@ -17,8 +17,8 @@ public sealed class DependencyRuleTests
         ["Tree"] = ["Primitives", "Jute"],
         ["Replication"] = ["Primitives", "Jute", "Consensus", "Tree"],
         ["Wal"] = ["Primitives", "Consensus", "Tree", "Replication"],
-        ["Diagnostics"] = ["Primitives", "Jute"],
-        ["Gateway"] = ["Primitives", "Jute", "Replication", "Diagnostics"],
+        ["Diagnostics"] = ["Primitives", "Jute", "Client", "Client.Hosting"],
+        ["Gateway"] = ["Primitives", "Jute", "Replication", "Diagnostics", "Client"],
         ["Tcp"] = ["Primitives", "Jute", "Replication"],
         ["Grains.Abstractions"] = ["Primitives"],
         ["Grains"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Grains.Abstractions", "Membership"],
@@ -45,7 +45,10 @@ public sealed class DependencyRuleTests
         ["Recipes"] = ["Primitives", "Jute", "Client"],
         ["Client.Hosting"] = ["Primitives", "Jute", "Client", "Recipes"],
         ["OpenTelemetry"] = ["Client"],
-        ["Cli"] = ["Primitives", "Jute", "Tree", "Replication", "Wal", "Diagnostics", "Client", "Recipes"],
+        ["Cli"] =
+        [
+            "Primitives", "Jute", "Tree", "Replication", "Wal", "Diagnostics", "Client", "Recipes", "Client.Hosting",
+        ],
     };
 
     private static readonly string[] Core = ["Primitives", "Jute", "Consensus", "Tree", "Replication"];

@@ -115,7 +115,8 @@ public sealed class RunningServersTests : IDisposable
         await using CoordClient client = await server.ConnectAsync(_patient);
         await new CoordValue(client, "/scheduled-jobs/junk").SetAsync("[1]"u8.ToArray());
         await new CoordValue(client, "/scheduled-jobs/Report").SetAsync(Encoding.UTF8.GetBytes("""
-            {"schedule":"0 3 * * *","timeZone":"UTC","next":"2031-06-15T03:00:00+00:00","last":{"attempt":2,
+            {"schedule":"0 3 * * *","timeZone":"UTC","after":"2030-06-15T03:00:00+00:00",
+            "next":"2031-06-15T03:00:00+00:00","last":{"attempt":2,
             "runner":"web-1:7","startedAt":"2030-06-15T03:00:00+00:00","outcome":"retrying","error":"full\u001b[2J"}}
             """));
         await new CoordLock(client, "/scheduled-jobs/Report/runners").AcquireAsync();
@@ -129,6 +130,102 @@ public sealed class RunningServersTests : IDisposable
         Assert.True(await RunAsync("jobs", "--json") == ExitCode.Ok, Said);
         using JsonDocument answer = JsonDocument.Parse(_coord.Out.ToString());
         Assert.Equal("retrying", Assert.Single(answer.RootElement.EnumerateArray()).GetProperty("outcome").GetString());
+    }
+
+    [Fact]
+    public async Task A_failed_or_overdue_job_fails_the_command_and_a_job_can_be_steered()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordClient client = await server.ConnectAsync(_patient);
+        var state = new CoordValue(client, "/shop/scheduled-jobs/Report");
+        await state.SetAsync("""
+            {"schedule":"@daily","timeZone":"UTC","after":"2020-01-01T00:00:00Z","next":"2020-01-02T00:00:00Z"}
+            """u8.ToArray());
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+        Assert.Equal(ExitCode.Failed, await RunAsync("jobs", "/shop"));
+        Assert.Contains("The job Report is overdue: no host has it.", Said, StringComparison.Ordinal);
+
+        Assert.True(await RunAsync("jobs", "/shop", "--pause", "Report") == ExitCode.Ok, Said);
+        Assert.True(await RunAsync("jobs", "/shop") == ExitCode.Ok, Said);
+        Assert.Contains($"paused by {Environment.UserName}@", Said, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Conflict, await RunAsync("jobs", "/shop", "--run", "Report"));
+        Assert.Contains("is of an older release", Said, StringComparison.Ordinal);
+        await state.SetAsync(Encoding.UTF8.GetBytes((await state.GetAsync())!.GetText()
+            .Replace("\"paused\"", "\"takesOrders\":true,\"paused\"", StringComparison.Ordinal)));
+        Assert.True(await RunAsync("jobs", "/shop", "--run", "Report") == ExitCode.Ok, Said);
+        Assert.Equal(ExitCode.Conflict, await RunAsync("jobs", "/shop", "--run", "Report"));
+        Assert.True(await RunAsync("jobs", "/shop", "--resume", "Report") == ExitCode.Ok, Said);
+        Assert.DoesNotContain("paused", (await state.GetAsync())!.GetText(), StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Failed, await RunAsync("jobs", "--pause", "Report"));
+        Assert.Equal(ExitCode.Usage, await RunAsync("jobs", "--pause", "Report", "--run", "Report"));
+
+        await state.SetAsync("""
+            {"schedule":"@daily","timeZone":"UTC","after":"2020-01-01T00:00:00Z","last":{"attempt":3,"runner":"web:1",
+            "startedAt":"2020-01-01T00:00:00Z","outcome":"failed","error":"IOException: full"}}
+            """u8.ToArray());
+        Assert.Equal(ExitCode.Failed, await RunAsync("jobs", "/shop", "--history", "Report"));
+        Assert.Matches(@"failed \(attempt 3\)\s+web:1.*IOException: full", Said);
+    }
+
+    [Fact]
+    public async Task A_lock_is_freed_from_one_holder_only_who_is_told()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordClient client = await server.ConnectAsync(_patient);
+        await using CoordClient other = await server.ConnectAsync(_patient);
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+        await using CoordHandle stuck = await new CoordLock(client, "/locks/invoices").AcquireAsync();
+        Task<CoordHandle> waiting = new CoordLock(other, "/locks/invoices").AcquireAsync();
+
+        Assert.True(await RunAsync("locks", "--free", $"{stuck.FencingToken}") == ExitCode.Ok, Said);
+        await using CoordHandle next = await waiting;
+        await Eventually.TrueAsync(() => stuck.HandleLostToken.IsCancellationRequested, "the holder is told");
+        Assert.Equal(ExitCode.Conflict, await RunAsync("locks", "--free", $"{stuck.FencingToken}"));
+        Assert.NotNull(await client.ExistsAsync(next.Path));
+
+        // A holder writes its znode again when it gets a lock for which it has waited.
+        Stat granted = await other.SetAsync(next.Path, "worker-2"u8.ToArray());
+        _coord.Out.GetStringBuilder().Clear();
+        Assert.True(await RunAsync("locks", "--json") == ExitCode.Ok, Said);
+        using JsonDocument answer = JsonDocument.Parse(_coord.Out.ToString());
+        DateTimeOffset since = answer.RootElement[0].GetProperty("holders")[0].GetProperty("since").GetDateTimeOffset();
+        Assert.InRange(since.ToUnixTimeMilliseconds(), granted.Mtime, long.MaxValue);
+    }
+
+    [Theory]
+    [InlineData("0123456789ab4def8123456789abcdef__lock__")]
+    [InlineData("_c_01234567-89ab-4def-8123-456789abcdef-lock-")]
+    public async Task A_holder_that_would_not_notice_is_freed_only_by_force(string name)
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordClient client = await server.ConnectAsync(_patient);
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+        await client.CreateAsync("/theirs", default);
+        CreatedZnode holder = await client.CreateAsync($"/theirs/{name}", default, CreateMode.EphemeralSequential);
+
+        Assert.Equal(ExitCode.Failed, await RunAsync("locks", "--free", $"{holder.Stat.Czxid}"));
+        Assert.Contains("End its session instead", Said, StringComparison.Ordinal);
+        Assert.NotNull(await client.ExistsAsync(holder.Path));
+        Assert.True(await RunAsync("locks", "--free", $"{holder.Stat.Czxid}", "--force") == ExitCode.Ok, Said);
+        Assert.Null(await client.ExistsAsync(holder.Path));
+    }
+
+    [Theory]
+    [InlineData(LockLayout.Curator)]
+    [InlineData(LockLayout.ZooKeeperNetEx)]
+    [InlineData(LockLayout.DistributedLock)]
+    [InlineData(null)]
+    public async Task Our_holders_are_freed_and_told_in_each_layout_and_in_a_semaphore(LockLayout? layout)
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordClient client = await server.ConnectAsync(_patient);
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+        await using CoordHandle held = layout is { } chosen
+            ? await new CoordLock(client, "/ours", new() { Layout = chosen }).AcquireAsync()
+            : await new CoordSemaphore(client, "/ours", 2).AcquireAsync();
+
+        Assert.True(await RunAsync("locks", "--free", $"{held.FencingToken}") == ExitCode.Ok, Said);
+        await Eventually.TrueAsync(() => held.HandleLostToken.IsCancellationRequested, "the holder is told");
     }
 
     [Fact]

@@ -25,7 +25,7 @@ public sealed class DashboardTests
     [InlineData("/dashboard/", "text/html; charset=utf-8")]
     [InlineData("/dashboard/app.js", "text/javascript; charset=utf-8")]
     [InlineData("/dashboard/style.css", "text/css; charset=utf-8")]
-    [InlineData("/dashboard/icon.svg", "image/svg+xml")]
+    [InlineData("/dashboard/icon.svg", "image/svg+xml; charset=utf-8")]
     public async Task The_page_may_load_nothing_from_elsewhere(string path, string type)
     {
         await using GatewayFixture gateway = await StartAsync();
@@ -57,6 +57,7 @@ public sealed class DashboardTests
     [InlineData("overview")]
     [InlineData("sessions")]
     [InlineData("locks")]
+    [InlineData("jobs")]
     [InlineData("elections")]
     [InlineData("znode?path=/a")]
     [InlineData("children?path=/a")]

@@ -11,7 +11,7 @@ using Orleans.Coord.Client.Hosting;
 namespace Orleans.Coord.Server.Tests;
 
 /// <summary>Jobs in real hosts, by a clock that the test moves.</summary>
-public sealed class JobTests : WithOneServer, IDisposable
+public sealed partial class JobTests : WithOneServer, IDisposable
 {
     private const string Path = "/scheduled-jobs/Report";
     private readonly FakeTimeProvider _clock = new(At("2030-03-29 12:00"));
@@ -59,15 +59,18 @@ public sealed class JobTests : WithOneServer, IDisposable
         Assert.Equal(hours.Select(Hour), _journal.Runs.Select(static run => run.ScheduledFor));
     }
 
-    [Fact]
-    public async Task A_new_schedule_has_missed_nothing()
+    [Theory]
+    [InlineData("0 3 * * *", "2030-03-30 03:00", "15:30")]
+    // The old schedule is overdue, and the new one's time was three seconds ago.
+    [InlineData("0 14 * * *", "2030-03-29 14:00", "15:00:03")]
+    public async Task A_new_schedule_has_missed_nothing(string old, string due, string back)
     {
-        await using (await StartAsync("0 3 * * *", static job => job.Missed = MissedOccurrences.All))
+        await using (await StartAsync(old, static job => job.Missed = MissedOccurrences.All))
         {
-            await NextIsAsync(At("2030-03-30 03:00"));
+            await NextIsAsync(At(due));
         }
 
-        _clock.SetUtcNow(At("2030-03-29 15:30"));
+        _clock.SetUtcNow(At($"2030-03-29 {back}"));
         await using Running host = await StartAsync("@hourly", static job => job.Missed = MissedOccurrences.All);
         await NextIsAsync(Hour(16));
         Assert.Empty(_journal.Runs);
@@ -158,18 +161,79 @@ public sealed class JobTests : WithOneServer, IDisposable
         Assert.Equal(1, _log.Count(635));
     }
 
-    [Fact]
-    public async Task Two_classes_with_one_name_are_both_named_in_a_warning()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_second_class_of_the_same_name_is_refused_unless_it_names_the_job(bool isOfAnOlderHost)
     {
-        await using Running first = await StartAsync("@hourly");
-        await NextIsAsync(Hour(13));
+        if (isOfAnOlderHost)
+        {
+            await Source.CreateElection($"{Path}/runners", $"web:1 runs {ClassOf<Report>()}").CampaignAsync();
+        }
+        else
+        {
+            await using Running first = await StartAsync("@hourly");
+            await NextIsAsync(Hour(13));
+        }
+
+        OptionsValidationException refusal = await Assert.ThrowsAsync<OptionsValidationException>(async () =>
+        {
+            // If the server answers only after the start, the host is stopped then.
+            await using Running other = await StartAsync<Billing.Report>("@daily");
+            await other.Host.Services.GetServices<IHostedService>().OfType<LeaderBackgroundService>().Single()
+                .ExecuteTask!.Soon();
+        });
+        Assert.Contains($"belongs to the class {ClassOf<Report>()}, and this is {ClassOf<Billing.Report>()}.",
+            refusal.Message, StringComparison.Ordinal);
+
+        await using Running shares = await StartAsync<Billing.Report>("@hourly", static job => job.Name = "Report");
         await using Running same = await StartAsync("@hourly");
-        await ChildrenAsync($"{Path}/runners", 2);
-        await using Running other = await StartAsync<Billing.Report>("@daily");
-        await Eventually.TrueAsync(() => _log.Has(636, "JobTests+Billing+Report of"), "the warning");
-        Assert.Contains(
-            "JobTests+Report of", Assert.Single(_log.Lines, static line => line.Id == 636).Text,
-            StringComparison.Ordinal);
+        await ChildrenAsync($"{Path}/runners", isOfAnOlderHost ? 3 : 2);
+
+        static string ClassOf<T>() => $"{typeof(T)} of {typeof(T).Assembly.GetName().Name}";
+    }
+
+    [Theory]
+    [InlineData("time-out")]
+    [InlineData("lost session")]
+    [InlineData("stop")]
+    public async Task A_run_that_returns_because_of_its_token_has_not_succeeded(string cause)
+    {
+        _journal.Work = static async (run, token) =>
+            await Task.Delay(run.Attempt == 1 ? Timeout.Infinite : 0, token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await using Running first = await StartAsync("@hourly", static job => job.Timeout = TimeSpan.FromMinutes(5));
+        await NextIsAsync(Hour(13));
+        await using Running second = await StartAsync("@hourly");
+        _clock.SetUtcNow(Hour(13));
+        await Eventually.TrueAsync(() => !_journal.Runs.IsEmpty, "the run has begun");
+        if (cause == "time-out")
+        {
+            _clock.Advance(TimeSpan.FromMinutes(5));
+            await RanAsync(Hour(13), "retrying");
+            _clock.Advance(TimeSpan.FromSeconds(1));
+        }
+        else
+        {
+            await (cause == "stop" ? first.Host.StopAsync() : Server.ExpireSessionAsync(first.Source.Current));
+        }
+
+        await RanAsync(Hour(13), "succeeded");
+        Assert.Equal([1, 2], _journal.Runs.Select(static run => run.Attempt));
+    }
+
+    [Fact]
+    public async Task The_state_of_an_earlier_release_goes_on()
+    {
+        await Source.CreateValue(Path).SetAsync("""
+            {"schedule":"@hourly","timeZone":"UTC","after":"2030-03-29T11:00:00+00:00","last":{"scheduledFor":
+            "2030-03-29T11:00:00+00:00","attempt":1,"failures":0,"runner":"web:1","startedAt":
+            "2030-03-29T11:00:00.0123456+00:00","outcome":"running"}}
+            """u8.ToArray());
+        await using Running host = await StartAsync("@hourly");
+        await NextIsAsync(Hour(13));
+        Assert.Equal(
+            [(Hour(11), 2), (Hour(12), 1)], _journal.Runs.Select(static run => (run.ScheduledFor, run.Attempt)));
     }
 
     [Fact]
@@ -230,6 +294,8 @@ public sealed class JobTests : WithOneServer, IDisposable
     [InlineData("H 3 * * *", "UTC", 1, "'H 3 * * *' is not a cron expression")]
     [InlineData(null, "UTC", 1, "'' is not a cron expression")]
     [InlineData("0 3 30 2 *", "UTC", 1, "'0 3 30 2 *' never occurs")]
+    [InlineData("0 3 7 * 5", "UTC", 1, "'0 3 7 * 5' names a day of the month and a day of the week")]
+    [InlineData("0 0 3 1-7 * MON", "UTC", 1, "'0 0 3 1-7 * MON' names a day of the month and a day of the week")]
     [InlineData("0 3 * * *", "Europe/Atlantis", 1, "This machine does not know the time zone 'Europe/Atlantis'")]
     [InlineData("0 3 * * *", "UTC", -1, "Timeout is -00:00:01")]
     public async Task Bad_input_stops_the_start_and_names_the_job(string? cron, string zone, int seconds, string reason)
@@ -243,8 +309,12 @@ public sealed class JobTests : WithOneServer, IDisposable
 
     private static DateTimeOffset Hour(int hour) => At($"2030-03-29 {hour}:00");
 
-    private async Task<JsonNode> StateAsync() =>
-        JsonNode.Parse(await Other.TryGetAsync(Path) is { Data.Length: > 0 } node ? node.GetText() : "{}")!;
+    private async Task<JsonNode> StateAsync()
+    {
+        JsonNode stored =
+            JsonNode.Parse(await Other.TryGetAsync(Path) is { Data.Length: > 0 } node ? node.GetText() : "{}")!;
+        return stored["steered"] ?? stored;
+    }
 
     private Task NextIsAsync(DateTimeOffset due) =>
         Eventually.TrueAsync(async () => (DateTimeOffset?)(await StateAsync())["next"] == due, $"{due} is next");
@@ -270,9 +340,18 @@ public sealed class JobTests : WithOneServer, IDisposable
             options.AttemptTimeout = TimeSpan.FromHours(500);
         });
         builder.Services.AddCoordJob<TJob>(cron, configure);
+        builder.Services.AddHealthChecks().AddCoordJobs();
         var host = new Running(builder.Build());
-        await host.Host.StartAsync();
-        return host;
+        try
+        {
+            await host.Host.StartAsync();
+            return host;
+        }
+        catch (OptionsValidationException)
+        {
+            await ((IAsyncDisposable)host.Host).DisposeAsync();
+            throw;
+        }
     }
 
     internal sealed class Report(Journal journal) : ICoordJob
@@ -317,6 +396,8 @@ public sealed class JobTests : WithOneServer, IDisposable
     private sealed record Running(IHost Host) : IAsyncDisposable
     {
         public CoordDataSource Source => Host.Services.GetRequiredService<CoordDataSource>();
+
+        public CoordJobs Jobs => Host.Services.GetRequiredService<CoordJobs>();
 
         public async ValueTask DisposeAsync()
         {

@@ -434,6 +434,13 @@ public sealed class RequestNewsTests : IDisposable
         Activity? read = Find("coord/GetData", ActivityKind.Client);
         await Eventually.TrueAsync(() => ended.Any(one => one.ParentSpanId == read!.SpanId), "that of the read too");
 
+        // Recipes expect this answer, so it is no error on either side.
+        await Assert.ThrowsAnyAsync<CoordException>(() => client.CreateAsync("/traced"));
+        Activity[] Refused() => [.. ended.Where(static one => Equals(one.GetTagItem("coord.path"), "/traced")
+            && Equals(one.GetTagItem("rpc.response.status_code"), "NodeExists"))];
+        await Eventually.TrueAsync(() => Refused().Any(static one => one.Kind == ActivityKind.Server), "its span");
+        Assert.All(Refused(), static one => Assert.Equal(ActivityStatusCode.Unset, one.Status));
+
         Activity? Find(string name, ActivityKind kind) => ended.FirstOrDefault(
             one => one.OperationName == name && one.Kind == kind && Equals(one.GetTagItem("coord.path"), "/traced"));
     }

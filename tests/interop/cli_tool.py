@@ -182,6 +182,13 @@ def test_edit(coord, server, folder):
     rival.chmod(0o755)
     coord.refused(5, ["Your text is in"], "edit", "/e", environment={"VISUAL": "", "EDITOR": str(rival)})
     assert coord("get", "/e") == "theirs"
+    # A znode that is created again has the version that was read.
+    coord("create", "/e2", "old")
+    command = " ".join(coord.program)
+    rival.write_text(f"#!/bin/sh\necho mine > \"$1\"\n{command} rm /e2 -s {server.address}\n"
+                     f"{command} create /e2 theirs -s {server.address}\n")
+    coord.refused(5, ["Your text is in"], "edit", "/e2", environment={"VISUAL": "", "EDITOR": str(rival)})
+    assert coord("get", "/e2") == "theirs"
 
 
 def test_rights(coord, server, folder):

@@ -1,6 +1,6 @@
 namespace Orleans.Coord.Client.Hosting;
 
-/// <summary>What happens to occurrences whose time passed while no process ran, or while an earlier run did.</summary>
+/// <summary>What happens to occurrences whose time passed during an outage, a pause or an earlier run.</summary>
 public enum MissedOccurrences
 {
     /// <summary>The newest one runs, and stands for all.</summary>
@@ -16,7 +16,10 @@ public enum MissedOccurrences
 /// <summary>How a job runs. Give it the same options in all processes.</summary>
 public sealed class CoordJobOptions
 {
-    /// <summary>The job's name: its znode is <c>/scheduled-jobs/NAME</c>. By default the name of its class.</summary>
+    /// <summary>
+    /// The job's name: its znode is <c>/scheduled-jobs/NAME</c>. By default the name of its class, and then the host
+    /// does not start if another class has that job. So set it for a job that you share, move or rename.
+    /// </summary>
     public string? Name { get; set; }
 
     /// <summary>

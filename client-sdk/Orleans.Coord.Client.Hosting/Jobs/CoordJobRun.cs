@@ -8,11 +8,17 @@ public abstract class CoordJobRun
     {
     }
 
-    /// <summary>The occurrence: when the schedule wanted this run. A repeated run has the same one.</summary>
+    /// <summary>
+    /// The occurrence: when the schedule wanted this run, or when somebody asked for it. A repeated run has the same
+    /// one.
+    /// </summary>
     public abstract DateTimeOffset ScheduledFor { get; }
 
     /// <summary>Which run of this occurrence it is, from 1.</summary>
     public abstract int Attempt { get; }
+
+    /// <summary>Who asked for this run; null if the schedule did.</summary>
+    public virtual string? RequestedBy => null;
 
     /// <summary>Higher for each later run of the job. Other stores can use it to refuse a late write.</summary>
     public abstract long FencingToken { get; }
@@ -27,7 +33,8 @@ public abstract class CoordJobRun
     /// exactly once. Without this call the occurrence is finished when the job returns, and a crash between its last
     /// write and that record repeats it.
     /// </summary>
-    /// <param name="with">Adds the writes.</param>
+    /// <param name="with">Adds the writes. It is called again if an operator pauses or resumes the job meanwhile.
+    /// </param>
     /// <param name="cancellationToken">Stops waiting. The writes may still happen.</param>
     /// <exception cref="TransactionFailedException">The run no longer has the job, or a write was refused.</exception>
     /// <exception cref="SessionLostException">The session has expired.</exception>

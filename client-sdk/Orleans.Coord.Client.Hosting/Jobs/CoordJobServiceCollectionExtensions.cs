@@ -17,7 +17,7 @@ public static class CoordJobServiceCollectionExtensions
     /// <summary>
     /// Runs a job on a schedule, in one of all the processes that add it. The application needs a
     /// <see cref="CoordDataSource"/>, from <c>AddCoordClient</c> or <c>UseCoordCluster</c>. If the schedule or an
-    /// option is not valid, the host does not start, and names the job.
+    /// option is not valid, or another class has the job, the host does not start, and names the job.
     /// </summary>
     /// <typeparam name="TJob">The job. It is added as a scoped service, unless it is a service already.</typeparam>
     /// <param name="services">The application's services.</param>
@@ -40,24 +40,20 @@ public static class CoordJobServiceCollectionExtensions
             RefuseBare(provider, added, nameof(options.Timeout), options.Timeout);
             RefuseBare(provider, added, nameof(options.RetryDelay), options.RetryDelay);
             RefuseBare(provider, added, nameof(options.MaxLateness), options.MaxLateness);
-            JobSchedule job = Schedule();
+            // A setting that is missing gives null.
+            var job = new JobSchedule(added.Name, schedule ?? "", options)
+            {
+                Class = $"{typeof(TJob)} of {typeof(TJob).Assembly.GetName().Name}",
+            };
             return new JobRunner(
                 SourceOf(provider, added).UsingReserve(ReserveLevel.Cluster, job.Path),
                 job,
                 (run, cancellationToken) => RunAsync<TJob>(provider, run, cancellationToken),
-                LogOf(provider));
+                provider.GetService<ILogger<TJob>>() ?? (ILogger)NullLogger.Instance);
         });
+        services.TryAddKeyedSingleton(added.ClientKey, (provider, _) => new CoordJobs(SourceOf(provider, added)));
         return services.AddSingleton<IHostedService>(
-            provider => new JobClassCheck(SourceOf(provider, added), Schedule(), LogOf(provider)));
-
-        // A setting that is missing gives null.
-        JobSchedule Schedule() => new(added.Name, schedule ?? "", options)
-        {
-            Class = $"{typeof(TJob)} of {typeof(TJob).Assembly.GetName().Name}",
-        };
-
-        static ILogger LogOf(IServiceProvider provider) =>
-            provider.GetService<ILogger<TJob>>() ?? (ILogger)NullLogger.Instance;
+            provider => new JobTelemetry(new CoordJobs(SourceOf(provider, added)), added.Name));
     }
 
     // A day is a sensible time for a job, so this refuses only if a setting of that name has the bare number.
@@ -92,6 +88,4 @@ public static class CoordJobServiceCollectionExtensions
                 .ConfigureAwait(false);
         }
     }
-
-    private sealed record AddedJob(string Name, string? ClientKey);
 }

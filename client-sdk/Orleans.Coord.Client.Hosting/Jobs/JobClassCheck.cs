@@ -1,48 +1,42 @@
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
+using System.Text;
+using Microsoft.Extensions.Options;
 
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
-/// Warns if another class has this job's name, as two applications with a class <c>Cleanup</c> do. They share one
-/// election, so only one of them runs. Each candidate's name in the election tells its class.
+/// Keeps two classes from sharing a job by accident, as two applications with a class <c>Cleanup</c> would. They would
+/// share one election, so only one of them would run. The first class writes its name into a child of the job's znode.
 /// </summary>
-internal sealed partial class JobClassCheck(CoordDataSource source, JobSchedule job, ILogger log) : BackgroundService
+internal static class JobClassCheck
 {
     private const string Separator = " runs ";
 
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(10);
-
+    /// <summary>A host's name in the job's election.</summary>
     public static string CandidateOf(string runner, JobSchedule job) => runner + Separator + job.Class;
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    /// <summary>Gives the job to this class, unless another has it.</summary>
+    /// <exception cref="OptionsValidationException">Another class has it, and this one has no <c>Name</c>.</exception>
+    public static async Task RunAsync(CoordClient client, JobSchedule job, CancellationToken cancellationToken)
     {
-        while (!stoppingToken.IsCancellationRequested)
+        var record = new CoordValue(client, job.Path + "/class");
+        string? owner;
+        while ((owner = (await record.GetAsync(cancellationToken).ConfigureAwait(false))?.GetText()) is null)
         {
-            try
-            {
-                await foreach (LockContender? leader in source.CreateElection(job.RunnersPath, "")
-                    .WatchLeaderAsync(stoppingToken).ConfigureAwait(false))
-                {
-                    // Hosts of 0.2.0 name no class.
-                    if (leader?.Identifier.Split(Separator, 2) is [var runner, var other] && other != job.Class)
-                    {
-                        LogShared(job.Name, job.Class, other, runner);
-                    }
-                }
-            }
-            catch (Exception)
-            {
-                // The job's runner has the same session, and reports its errors. A check must not stop the host.
-            }
+            // A job that runs without this record belongs to the class that runs it.
+            LockContender? leader = await new CoordElection(client, job.RunnersPath, "")
+                .GetLeaderAsync(cancellationToken).ConfigureAwait(false);
+            string first = leader?.Identifier.Split(Separator, 2) is [_, var running] ? running : job.Class;
+            await record.TrySetAsync(Encoding.UTF8.GetBytes(first), expected: null, cancellationToken)
+                .ConfigureAwait(false);
+        }
 
-            await Task.Delay(Pause, stoppingToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (owner != job.Class && job.Options.Name is null)
+        {
+            throw JobSchedule.Invalid(
+                job.Name,
+                $"It belongs to the class {owner}, and this is {job.Class}. If they are different jobs, give this one "
+                + "another Name in its options. If the class was moved, or both share the job on purpose, set Name to "
+                + $"\"{job.Name}\"");
         }
     }
-
-    [LoggerMessage(636, LogLevel.Warning,
-        "Two classes share the job {Job}, so {Class} does not run while {Other} has it on {Runner}. If they are "
-        + "different jobs, give one of them a Name in its options")]
-    private partial void LogShared(string job, string @class, string other, string runner);
 }

@@ -1,60 +1,86 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
 /// Runs one job while this process leads the job's election. It claims each run with a write to the job's znode, which
-/// is guarded by the leadership and by the znode's version. It records the end by that version alone. So a run that
-/// ends just after its session still counts, unless another process has claimed the occurrence again.
+/// is guarded by the leadership and by the znode's version. It records the end if the znode still has that claim. So a
+/// run that ends just after its session still counts, unless another process has taken over.
 /// </summary>
+/// <remarks>
+/// Operators write the job's znode during a run too, so its version cannot guard the run's transactions. The version
+/// of the election's znode does that: each claim and each end raises it.
+/// </remarks>
 internal sealed partial class JobRunner(
     CoordDataSource source, JobSchedule job, Func<CoordJobRun, CancellationToken, Task> work, ILogger log)
-    : LeaderBackgroundService(source, job.RunnersPath, JobClassCheck.CandidateOf(Runner, job))
+    : LeaderBackgroundService(source, job.RunnersPath, JobClassCheck.CandidateOf(Runner, job)), IHostedLifecycleService
 {
-    private const int MaxErrorLength = 500;
+    /// <summary>This machine and process.</summary>
+    public static readonly string Runner = $"{Environment.MachineName}:{Environment.ProcessId}";
 
     // Timers do not follow the wall clock when it is set, or when the machine sleeps.
     private const int LongestSleepMs = 60_000;
 
+    // The position of the state's write in a guarded transaction.
+    private const int StateStep = 1;
+
     // The clocks of two machines may differ by that much.
     private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromHours(1);
+    private static readonly TimeSpan TimeToStop = TimeSpan.FromSeconds(10);
 
-    private static readonly string Runner = $"{Environment.MachineName}:{Environment.ProcessId}";
+    // A host must also start while the servers are away.
+    private static readonly TimeSpan LongestStart = TimeSpan.FromSeconds(5);
 
-    private readonly CoordValue _znode = source.CreateValue(job.Path);
-    private readonly CoordValue _runners = source.CreateValue(job.RunnersPath);
+    private readonly TaskCompletionSource _start = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly CoordDataSource _source = source;
     private readonly TimeProvider _clock = source.TimeProvider;
+    private Task _tooLate = Task.CompletedTask;
+    private bool _isOwnJob;
     private long? _warnedAt;
+
+    public override Task StartAsync(CancellationToken cancellationToken)
+    {
+        _tooLate = Task.Delay(LongestStart, cancellationToken);
+        return base.StartAsync(cancellationToken);
+    }
+
+    // The session may run through a silo that starts after this service, so only now can the start wait for it.
+    async Task IHostedLifecycleService.StartedAsync(CancellationToken cancellationToken)
+    {
+        await Task.WhenAny(_start.Task, _tooLate).ConfigureAwait(false);
+        _start.TrySetResult();
+        await _start.Task.ConfigureAwait(false);
+    }
 
     protected override bool StandsAgainAfter(Exception error) => error is not OperationCanceledException;
 
     protected override async Task LeadAsync(CoordHandle leadership, CancellationToken lost)
     {
+        Task changed = Task.CompletedTask;
         while (leadership.IsHeld)
         {
             // The election's znode is a child of this one, so it exists while this process leads.
-            ZnodeData? stored = await _znode.GetAsync(lost).ConfigureAwait(false);
-            int version = stored?.Stat.Version ?? 0;
+            CoordClient client = _source.Current;
+            ZnodeData stored = await client.GetAsync(job.Path, lost).ConfigureAwait(false);
             DateTimeOffset now = _clock.GetUtcNow();
             JobState? old = JobState.Parse(stored, job.Path);
-            JobState state = Plan(Adopt(old, now), now);
-            if (state.Next <= now)
+            JobState state = job.Adopt(old, now);
+            DateTimeOffset? due = state.DueAt(now);
+            if (old?.Last is { Outcome: JobOutcomes.Running } cut && (due <= now || cut != state.Last))
             {
-                // A claim that was sent cannot be called back, so the stop waits for its answer.
-                lost.ThrowIfCancellationRequested();
-                JobState claim = Claim(state, now);
-                Stat claimed = await WriteAsync(leadership, claim, version, CancellationToken.None)
-                    .ConfigureAwait(false);
-                if (lost.IsCancellationRequested && leadership.IsHeld)
-                {
-                    // The host stops, and the run has not begun. The next leader must not take the claim for a crash.
-                    await RecordAsync(leadership, old ?? state, claimed, lost).ConfigureAwait(false);
-                    return;
-                }
+                LogInterrupted(job.Name, cut.ScheduledFor, cut.Runner, state.Last!.IsOpen);
+            }
 
-                bool hasFailed = await RunAsync(leadership, claim, claimed, lost).ConfigureAwait(false);
-                if (hasFailed && await _runners.GetAsync(lost).ConfigureAwait(false) is { Stat.NumChildren: > 1 })
+            if (due <= now)
+            {
+                bool hasFailed = await ClaimAndRunAsync(leadership, state, stored.Stat.Version, lost)
+                    .ConfigureAwait(false);
+                if (hasFailed
+                    && await client.ExistsAsync(job.RunnersPath, lost).ConfigureAwait(false) is { NumChildren: > 1 })
                 {
                     // The cause may be on this host, so the others get the next try.
                     return;
@@ -62,64 +88,78 @@ internal sealed partial class JobRunner(
             }
             else if (state != old)
             {
-                await WriteAsync(leadership, state, version, lost).ConfigureAwait(false);
+                await TryCommitAsync(
+                    leadership.CreateGuardedTransaction().Set(job.Path, state.ToBytes(), stored.Stat.Version), lost)
+                    .ConfigureAwait(false);
+            }
+            else if (changed.IsCompleted)
+            {
+                // An operator's order wakes the runner. The state is read again, for an order that came just before.
+                changed = await WatchAsync(client, lost).ConfigureAwait(false);
             }
             else
             {
                 WarnIfAhead(state, now);
-
-                // Timers count whole milliseconds.
-                double leftMs = Math.Ceiling((state.Next - _clock.GetUtcNow())?.TotalMilliseconds ?? LongestSleepMs);
-                await Task.Delay(TimeSpan.FromMilliseconds(Math.Clamp(leftMs, 0, LongestSleepMs)), _clock, lost)
-                    .ConfigureAwait(false);
+                await SleepAsync(due, changed, lost).ConfigureAwait(false);
             }
         }
     }
 
-    private static JobState Claim(JobState state, DateTimeOffset now)
+    private protected override async Task PrepareAsync(CoordClient client, CancellationToken stoppingToken)
     {
-        JobRecord run = state.Last is { Outcome: JobOutcomes.Running or JobOutcomes.Retrying } open
-            ? new(open.ScheduledFor, open.Attempt + 1, open.Failures, Runner, now, JobOutcomes.Running)
-            : new(state.Next!.Value, Attempt: 1, Failures: 0, Runner, now, JobOutcomes.Running);
-        return state with
+        if (_isOwnJob)
         {
-            After = run.ScheduledFor > state.After ? run.ScheduledFor : state.After,
-            Next = null,
-            Last = run,
-        };
+            return;
+        }
+
+        try
+        {
+            await JobClassCheck.RunAsync(client, job, stoppingToken).ConfigureAwait(false);
+        }
+        catch (OptionsValidationException e) when (_start.TrySetException(e))
+        {
+            // The host's start fails with it. After the start, it ends this service, which stops the host.
+            await Task.Delay(Timeout.Infinite, stoppingToken).ConfigureAwait(false);
+        }
+
+        _isOwnJob = true;
+        _start.TrySetResult();
     }
 
-    private JobState Adopt(JobState? state, DateTimeOffset now)
+    // Returns null if an operator has changed the state since it was read.
+    private static async Task<IReadOnlyList<TransactionResult>?> TryCommitAsync(
+        CoordTransaction guarded, CancellationToken cancellationToken)
     {
-        state ??= new(job.Text, job.TimeZone, After: now);
-        if (state.Schedule != job.Text || state.TimeZone != job.TimeZone)
+        try
         {
-            // A new schedule has missed nothing while the old one was kept.
-            DateTimeOffset kept = state.Next < now ? state.Next.Value.AddTicks(-1) : now;
-            state = new(job.Text, job.TimeZone, kept > state.After ? kept : state.After, Last: state.Last);
+            return await guarded.CommitAsync(cancellationToken).ConfigureAwait(false);
         }
+        catch (TransactionFailedException e) when (e is { Code: CoordErrorCode.BadVersion, FailedIndex: StateStep })
+        {
+            return null;
+        }
+    }
 
-        if (state.Last is not { Outcome: JobOutcomes.Running } run)
+    private async Task<Task> WatchAsync(CoordClient client, CancellationToken lost)
+    {
+        try
         {
-            return state;
+            return (await client.ExistsAndWatchAsync(job.Path, lost).ConfigureAwait(false)).Changed;
         }
+        catch (CoordException e) when (e.Code == CoordErrorCode.ThrottledOp)
+        {
+            // The server has no room for another watch.
+            return Task.Delay(TimeSpan.FromSeconds(5), lost);
+        }
+    }
 
-        if (job.Options.AtMostOnce)
-        {
-            run = run with { Outcome = JobOutcomes.Abandoned };
-        }
-        else if (run.EndedAt is null)
-        {
-            // The job itself may have ended its process, and would end one after the other.
-            run = run with { Failures = run.Failures + 1 };
-            run = run.Failures > job.Options.Retries
-                ? run with { Outcome = JobOutcomes.Failed, Error = "Its process ended, or lost its session" }
-                : run;
-        }
-
-        bool repeats = run.Outcome == JobOutcomes.Running;
-        LogInterrupted(job.Name, run.ScheduledFor, run.Runner, repeats);
-        return state with { Last = run };
+    private async Task SleepAsync(DateTimeOffset? until, Task changed, CancellationToken lost)
+    {
+        // Timers count whole milliseconds.
+        double leftMs = Math.Ceiling((until - _clock.GetUtcNow())?.TotalMilliseconds ?? LongestSleepMs);
+        await changed.WaitAsync(TimeSpan.FromMilliseconds(Math.Clamp(leftMs, 0, LongestSleepMs)), _clock, lost)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        lost.ThrowIfCancellationRequested();
     }
 
     // Going back by itself would run finished occurrences again, if it is this clock that is wrong.
@@ -135,99 +175,85 @@ internal sealed partial class JobRunner(
         }
     }
 
-    private JobState Plan(JobState state, DateTimeOffset now) => state with
-    {
-        Next = state.Last switch
-        {
-            { Outcome: JobOutcomes.Running } => now,
-            { Outcome: JobOutcomes.Retrying } failed =>
-                (failed.EndedAt ?? failed.StartedAt) + job.DelayAfter(failed.Failures),
-            _ => job.Next(state.After, now),
-        },
-    };
-
-    private JobState End(JobState claim, Exception? error)
-    {
-        DateTimeOffset now = _clock.GetUtcNow();
-        JobRecord run = claim.Last! with { EndedAt = now, Outcome = JobOutcomes.Succeeded };
-        if (error is not null)
-        {
-            string text = $"{error.GetType().Name}: {error.Message}";
-            run = run with
-            {
-                Failures = run.Failures + 1,
-                Outcome = job.Options.AtMostOnce || run.Failures >= job.Options.Retries
-                    ? JobOutcomes.Failed
-                    : JobOutcomes.Retrying,
-                Error = text.Length > MaxErrorLength ? text[..MaxErrorLength] : text,
-            };
-        }
-
-        return Plan(claim with { Last = run }, now);
-    }
-
-    private async Task<Stat> WriteAsync(CoordHandle leadership, JobState state, int version, CancellationToken lost)
-    {
-        IReadOnlyList<TransactionResult> results = await leadership.CreateGuardedTransaction()
-            .Set(job.Path, state.ToBytes(), version).CommitAsync(lost).ConfigureAwait(false);
-        return ((SetResult)results[^1]).Stat;
-    }
-
     // Returns whether the job threw.
-    private async Task<bool> RunAsync(CoordHandle leadership, JobState claim, Stat claimed, CancellationToken lost)
+    private async Task<bool> ClaimAndRunAsync(
+        CoordHandle leadership, JobState state, int version, CancellationToken lost)
     {
-        if (!leadership.IsHeld)
+        // A claim that was sent cannot be called back, so the stop waits for its answer.
+        lost.ThrowIfCancellationRequested();
+        JobState claim = job.Claim(state, Runner, _clock.GetUtcNow());
+        CoordTransaction claiming = leadership.CreateGuardedTransaction()
+            .Set(job.Path, claim.ToBytes(), version).Set(job.RunnersPath, default);
+        if (await TryCommitAsync(claiming, CancellationToken.None).ConfigureAwait(false) is not [.., SetResult guard]
+            || !leadership.IsHeld)
         {
-            // This process was paused after its claim, and another may have the job by now.
+            // An operator was faster. Or this process was paused after its claim, and another may have the job by now.
             return false;
         }
 
-        var run = new Run(job.Path, leadership, claim.Last!, claimed, () => End(claim, error: null));
+        var run = new Run(this, job, leadership, claim.Last!, guard.Stat);
+        if (lost.IsCancellationRequested)
+        {
+            // The host stops, and the run has not begun. The next leader must not take the claim for a crash.
+            await RecordAsync(run, current => state with { Paused = current.Paused }, lost).ConfigureAwait(false);
+            return false;
+        }
+
+        JobRecord end = await RunAsync(run, lost).ConfigureAwait(false);
+        bool isInterrupted = end.Outcome == JobOutcomes.Running;
+        // A run that has lost the job stays claimed, for the next leader to count. After a stop it has an end instead.
+        if (!run.IsCompleted && (!isInterrupted || leadership.IsHeld))
+        {
+            await RecordAsync(run, current => WithEnd(current, end), lost).ConfigureAwait(false);
+        }
+
+        return end.Error is not null;
+    }
+
+    private async Task<JobRecord> RunAsync(Run run, CancellationToken lost)
+    {
+        using Activity? span = JobTelemetry.Begin(job.Name, run.Claim);
+        long began = Stopwatch.GetTimestamp();
         LogStarted(job.Name, run.ScheduledFor, run.Attempt, run.FencingToken);
-        Exception? error = null;
+        JobRecord end;
         try
         {
             await WorkAsync(run, lost).ConfigureAwait(false);
+            end = job.End(run.Claim, error: null, _clock.GetUtcNow());
         }
-        catch (Exception e) when (!leadership.IsHeld || lost.IsCancellationRequested)
+        catch (Exception e) when (!run.Leadership.IsHeld || lost.IsCancellationRequested)
         {
-            // The run stays claimed, for the next leader to find. Its end shows that it was no crash.
             LogStopped(job.Name, run.ScheduledFor, e is OperationCanceledException ? null : e);
-            if (leadership.IsHeld && !run.IsCompleted)
-            {
-                JobState stopped = claim with { Last = claim.Last! with { EndedAt = _clock.GetUtcNow() } };
-                await RecordAsync(leadership, stopped, claimed, lost).ConfigureAwait(false);
-            }
-
-            return false;
+            end = run.Claim with { EndedAt = _clock.GetUtcNow() };
         }
         catch (Exception e)
         {
-            error = e;
             LogFailed(job.Name, run.ScheduledFor, run.Attempt, e);
+            end = job.End(run.Claim, e, _clock.GetUtcNow());
         }
 
-        if (!run.IsCompleted)
-        {
-            await RecordAsync(leadership, End(claim, error), claimed, lost).ConfigureAwait(false);
-        }
-
-        return error is not null;
+        end = run.IsCompleted ? job.End(run.Claim, error: null, _clock.GetUtcNow()) : end;
+        JobTelemetry.Ended(span, job.Name, end, Stopwatch.GetElapsedTime(began));
+        return end;
     }
 
     private async Task WorkAsync(Run run, CancellationToken lost)
     {
-        if (job.Options.Timeout is not { } timeout)
-        {
-            await work(run, lost).ConfigureAwait(false);
-            return;
-        }
-
-        using var time = new CancellationTokenSource(timeout, _clock);
+        TimeSpan? timeout = job.Options.Timeout;
+        using var time = new CancellationTokenSource(timeout ?? Timeout.InfiniteTimeSpan, _clock);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, time.Token);
+        using ITimer overrun = _clock.CreateTimer(
+            _ => LogOverrun(job.Name, run.ScheduledFor, timeout), null,
+            timeout + TimeToStop ?? Timeout.InfiniteTimeSpan, WarningInterval);
         try
         {
             await work(run, either.Token).ConfigureAwait(false);
+
+            // A loop that ends because of the token returns too, with a part of its work undone.
+            if (!run.IsCompleted)
+            {
+                either.Token.ThrowIfCancellationRequested();
+            }
         }
         catch (OperationCanceledException e) when (time.IsCancellationRequested && !lost.IsCancellationRequested)
         {
@@ -235,17 +261,37 @@ internal sealed partial class JobRunner(
         }
     }
 
-    // Takes no token: a run that has ended must be recorded even if the host stops.
-    private async Task RecordAsync(CoordHandle leadership, JobState end, Stat claimed, CancellationToken lost)
+    private JobState WithEnd(JobState state, JobRecord end) =>
+        job.WithNext(state with { Last = end }, _clock.GetUtcNow());
+
+    // The state, and its version; no state if it no longer has the run's claim.
+    private async Task<(JobState? State, int Version)> ReadClaimedAsync(Run run, CancellationToken cancellationToken)
+    {
+        ZnodeData? stored = await _source.CreateValue(job.Path).GetAsync(cancellationToken).ConfigureAwait(false);
+        JobState? state = JobState.Parse(stored, job.Path);
+        return (state?.Last == run.Claim ? state : null, stored?.Stat.Version ?? 0);
+    }
+
+    // Does not pass the token on: a run that has ended must be recorded even if the host stops.
+    private async Task RecordAsync(Run run, Func<JobState, JobState> end, CancellationToken lost)
     {
         while (true)
         {
-            bool mayRepeat = !lost.IsCancellationRequested && leadership.IsHeld;
+            bool mayRepeat = !lost.IsCancellationRequested && run.Leadership.IsHeld;
             try
             {
-                await _znode.TrySetAsync(end.ToBytes(), new(default, claimed), CancellationToken.None)
-                    .ConfigureAwait(false);
-                return;
+                if (await ReadClaimedAsync(run, CancellationToken.None).ConfigureAwait(false)
+                    is not ({ } state, var version))
+                {
+                    return;
+                }
+
+                CoordTransaction ending = _source.Current.CreateTransaction()
+                    .Set(job.RunnersPath, default).Set(job.Path, end(state).ToBytes(), version);
+                if (await TryCommitAsync(ending, CancellationToken.None).ConfigureAwait(false) is not null)
+                {
+                    return;
+                }
             }
             catch (CoordException e) when (mayRepeat)
             {
@@ -279,27 +325,49 @@ internal sealed partial class JobRunner(
     private partial void LogAhead(
         string job, DateTimeOffset? next, DateTimeOffset stored, DateTimeOffset now, string path);
 
-    private sealed class Run(string path, CoordHandle leadership, JobRecord record, Stat claimed, Func<JobState> end)
+    [LoggerMessage(637, LogLevel.Error,
+        "Job {Job} still runs for {Occurrence}, although its Timeout of {Timeout} has cancelled its token. No host can "
+        + "run the job until this run ends. Make the job obey its token, and restart this process")]
+    private partial void LogOverrun(string job, DateTimeOffset occurrence, TimeSpan? timeout);
+
+    private sealed class Run(JobRunner runner, JobSchedule job, CoordHandle leadership, JobRecord claim, Stat guard)
         : CoordJobRun
     {
+        public CoordHandle Leadership => leadership;
+
+        public JobRecord Claim => claim;
+
         public bool IsCompleted { get; private set; }
 
-        public override DateTimeOffset ScheduledFor => record.ScheduledFor;
+        public override DateTimeOffset ScheduledFor => claim.ScheduledFor;
 
-        public override int Attempt => record.Attempt;
+        public override int Attempt => claim.Attempt;
 
-        public override long FencingToken => claimed.Mzxid;
+        public override string? RequestedBy => claim.RequestedBy;
+
+        public override long FencingToken => guard.Mzxid;
 
         public override CoordTransaction CreateGuardedTransaction() =>
-            leadership.CreateGuardedTransaction().Check(path, claimed.Version);
+            leadership.CreateGuardedTransaction().Check(job.RunnersPath, guard.Version);
 
         public override async Task CompleteAsync(
             Action<CoordTransaction> with, CancellationToken cancellationToken = default)
         {
             ArgumentNullException.ThrowIfNull(with);
-            CoordTransaction both = leadership.CreateGuardedTransaction().Set(path, end().ToBytes(), claimed.Version);
-            with(both);
-            await both.CommitAsync(cancellationToken).ConfigureAwait(false);
+            CoordTransaction all;
+            do
+            {
+                (JobState? state, int version) =
+                    await runner.ReadClaimedAsync(this, cancellationToken).ConfigureAwait(false);
+                JobState ended = runner.WithEnd(
+                    state ?? throw new TransactionFailedException(CoordErrorCode.BadVersion, job.Path, StateStep),
+                    job.End(claim, error: null, runner._clock.GetUtcNow()));
+                all = leadership.CreateGuardedTransaction()
+                    .Set(job.Path, ended.ToBytes(), version).Set(job.RunnersPath, default, guard.Version);
+                with(all);
+            }
+            while (await TryCommitAsync(all, cancellationToken).ConfigureAwait(false) is null);
+
             IsCompleted = true;
         }
     }

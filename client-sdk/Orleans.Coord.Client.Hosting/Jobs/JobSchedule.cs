@@ -17,10 +17,7 @@ internal sealed class JobSchedule
     {
         string[] fields = cron.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         (Name, Text, Options) = (name, string.Join(' ', fields), options);
-        Require(
-            name.Length > 0 && !name.Contains('/', StringComparison.Ordinal)
-                && ZnodePath.IsValid(Encoding.UTF8.GetBytes(Path)),
-            "Its name must be that of one znode: not empty, and without a slash");
+        Require(IsName(name), "Its name must be that of one znode: not empty, and without a slash");
         try
         {
             _zone = TimeZoneInfo.FindSystemTimeZoneById(options.TimeZone?.Trim() ?? "");
@@ -44,6 +41,12 @@ internal sealed class JobSchedule
                 name, $"'{cron}' is not a cron expression with five fields, or six with seconds first. {e.Message}");
         }
 
+        // A crontab runs on either day. Cronos, and so some programs, want both. Nobody can tell which is meant.
+        Require(
+            fields is not [.., var monthDay, _, var weekDay] || monthDay[0] is '*' or '?' || weekDay[0] is '*' or '?',
+            $"'{cron}' names a day of the month and a day of the week, and crons disagree on what that means. For "
+            + "either day, add the job twice, each with a Name. For the first Monday of a month, write 1#1 as the day "
+            + "of the week. For other days on which both must match, name one, and let the job check the other");
         Require(_cron.GetNextOccurrence(DateTimeOffset.UnixEpoch, _zone) is not null, $"'{cron}' never occurs");
         Require(Enum.IsDefined(options.Missed), $"Missed is {options.Missed}. It must be Once, Skip or All");
         Require(options.Retries >= 0, $"Retries is {options.Retries}. It must not be negative");
@@ -65,10 +68,13 @@ internal sealed class JobSchedule
     public CoordJobOptions Options { get; }
 
     /// <summary>The znode with the job's <see cref="JobState"/>.</summary>
-    public string Path => "/scheduled-jobs/" + Name;
+    public string Path => $"{JobState.Parent}/{Name}";
 
     /// <summary>The election among the processes that have the job.</summary>
-    public string RunnersPath => Path + "/runners";
+    public string RunnersPath => $"{Path}/{JobState.Runners}";
+
+    public static bool IsName(string name) => name.Length > 0 && !name.Contains('/', StringComparison.Ordinal)
+        && ZnodePath.IsValid(Encoding.UTF8.GetBytes("/" + name));
 
     public static OptionsValidationException Invalid(string name, string reason) =>
         new(name, typeof(CoordJobOptions), [$"The job '{name}' cannot start. {reason.TrimEnd('.')}."]);

@@ -33,5 +33,18 @@ internal static class Paths
     }
 
     /// <summary>A name that no other call will ever use.</summary>
-    public static string Unique() => Guid.NewGuid().ToString("N");
+    public static string Unique() => NewId().ToString("N");
+
+    /// <summary>
+    /// A random UUID of version 8, where other libraries have version 4. So tools can tell our holders, which notice
+    /// when their znode is deleted, from those that would go on working.
+    /// </summary>
+    public static Guid NewId()
+    {
+        const int VersionByte = 7;
+        Span<byte> id = stackalloc byte[16];
+        _ = Guid.NewGuid().TryWriteBytes(id);
+        id[VersionByte] = (byte)(0x80 | (id[VersionByte] & 0x0F));
+        return new(id);
+    }
 }

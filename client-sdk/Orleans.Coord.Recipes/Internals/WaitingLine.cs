@@ -184,8 +184,8 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
         (LockLayout.DistributedLock, LockPart.Read) => "read-",
         (LockLayout.DistributedLock, LockPart.Write) => "write-",
         (LockLayout.DistributedLock, _) => "lock-",
-        (_, LockPart.Whole or LockPart.Leader) => $"_c_{Guid.NewGuid():D}-lock-",
-        (_, LockPart.Write) => $"_c_{Guid.NewGuid():D}-__WRIT__",
-        _ => $"_c_{Guid.NewGuid():D}-__READ__",
+        (_, LockPart.Whole or LockPart.Leader) => $"_c_{Paths.NewId():D}-lock-",
+        (_, LockPart.Write) => $"_c_{Paths.NewId():D}-__WRIT__",
+        _ => $"_c_{Paths.NewId():D}-__READ__",
     };
 }

@@ -1,39 +1,56 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.StaticFiles;
+
 namespace Orleans.Coord.Diagnostics;
 
-/// <summary>
-/// The dashboard's page, and the headers that keep everything else out of it. The silo and the command
-/// <c>coord dashboard</c> serve the same files.
-/// </summary>
+/// <summary>The dashboard's page, and the headers that keep everything else out of it.</summary>
 internal static class DashboardFiles
 {
     // The page may load only what this server serves. It cannot send forms anywhere, and no other page can frame it.
     private const string Policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; "
         + "connect-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-    private static readonly Dictionary<string, string> _types = new()
-    {
-        [".html"] = "text/html; charset=utf-8",
-        [".css"] = "text/css; charset=utf-8",
-        [".js"] = "text/javascript; charset=utf-8",
-        [".svg"] = "image/svg+xml",
-    };
+    private static readonly FileExtensionContentTypeProvider _types = new();
 
-    /// <summary>The headers of every answer, data included.</summary>
-    public static IReadOnlyList<(string Name, string Value)> Headers { get; } =
-    [
-        ("Content-Security-Policy", Policy), ("X-Content-Type-Options", "nosniff"), ("Referrer-Policy", "no-referrer"),
-        ("Cross-Origin-Opener-Policy", "same-origin"),
-    ];
-
-    /// <summary>Opens a file of the page.</summary>
-    /// <param name="name">Its name; empty for the page itself.</param>
-    /// <returns>Its content and media type; null if there is no such file.</returns>
-    public static (Stream Content, string Type)? Open(string name)
+    /// <summary>Adds the headers of every answer, data included.</summary>
+    public static void AddHeaders(HttpResponse response)
     {
-        string file = name.Length == 0 ? "index.html" : name;
-        return _types.TryGetValue(Path.GetExtension(file), out string? type)
-            && typeof(DashboardFiles).Assembly.GetManifestResourceStream("dashboard/" + file) is { } content
-                ? (content, type)
-                : null;
+        response.Headers.ContentSecurityPolicy = Policy;
+        response.Headers.XContentTypeOptions = "nosniff";
+        response.Headers["Referrer-Policy"] = "no-referrer";
+        response.Headers["Cross-Origin-Opener-Policy"] = "same-origin";
+    }
+
+    /// <summary>Sends the file that the route names, or the page itself.</summary>
+    public static async Task SendAsync(HttpContext context, DashboardHost host)
+    {
+        string? name = context.Request.RouteValues["file"] as string;
+        string address = (context.Request.PathBase + context.Request.Path).ToUriComponent();
+        if (name is null && !address.EndsWith('/'))
+        {
+            // The page names its parts relative to the folder, so it also works behind a proxy.
+            context.Response.Redirect(address[(address.LastIndexOf('/') + 1)..] + "/");
+            return;
+        }
+
+        if (name == "host.js")
+        {
+            var about = new JsonObject { ["isApplication"] = host.IsApplication, ["isReadOnly"] = host.IsReadOnly };
+            await context.WriteTextAsync($"export const host = {about.ToJsonString()};\n", type: "text/javascript");
+            return;
+        }
+
+        name ??= "index.html";
+        await using Stream? content = typeof(DashboardFiles).Assembly.GetManifestResourceStream("dashboard/" + name);
+        if (content is null || !_types.TryGetContentType(name, out string? type))
+        {
+            context.Response.StatusCode = StatusCodes.Status404NotFound;
+            return;
+        }
+
+        context.Response.ContentType = type + "; charset=utf-8";
+        context.Response.ContentLength = content.Length;
+        await content.CopyToAsync(context.Response.Body, context.RequestAborted);
     }
 }

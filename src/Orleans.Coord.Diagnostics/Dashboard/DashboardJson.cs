@@ -3,10 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Diagnostics;
 
-/// <summary>
-/// The form in which the dashboard's page gets znodes, sessions and locks. The silo and the command <c>coord
-/// dashboard</c> both use it.
-/// </summary>
+/// <summary>The form in which the dashboard's page gets znodes, sessions and locks.</summary>
 internal static class DashboardJson
 {
     /// <summary>Why there is nothing to show while there is no leader.</summary>
@@ -47,12 +44,6 @@ internal static class DashboardJson
         }
     }
 
-    /// <summary>A znode that cannot be shown at all.</summary>
-    public static JsonObject Failed(string path, string error) => new() { ["path"] = path, ["error"] = error };
-
-    /// <summary>A znode whose read has failed with a code.</summary>
-    public static JsonObject Failed(string path, CoordErrorCode code) => Failed(path, WhyUnread(code));
-
     /// <summary>A znode's parts that its access control list lets the caller read.</summary>
     /// <param name="path">Its path.</param>
     /// <param name="stat">Its stat.</param>
@@ -87,6 +78,10 @@ internal static class DashboardJson
         return answer;
     }
 
+    /// <summary>A client's address. A session inside a silo's process has none, and reports a placeholder.</summary>
+    public static string Origin(string address) =>
+        address.StartsWith("255.255.255.255:", StringComparison.Ordinal) ? "inside a silo" : address;
+
     /// <summary>A session.</summary>
     /// <param name="id">Its id.</param>
     /// <param name="client">Its client's address; null if its connection is not known here.</param>
@@ -110,17 +105,18 @@ internal static class DashboardJson
             ["watch_count"] = watches.Count,
         };
 
-    /// <summary>Locks, and the number of ephemeral znodes that were not looked at.</summary>
-    public static JsonObject Locks(IEnumerable<LockReport> locks, int leftOut) => new()
+    /// <summary>Locks, how many ephemeral znodes were left out, and whether the search for them ended early.</summary>
+    public static JsonObject Locks(IEnumerable<LockReport> locks, int leftOut, bool isCutShort) => new()
     {
         ["locks"] = new JsonArray([.. locks.Select(static one => (JsonNode)new JsonObject
         {
             ["path"] = one.Path,
             ["kind"] = one.Kind,
-            ["holders"] = new JsonArray([.. one.Holders.Select(static person => (JsonNode)Person(person))]),
-            ["waiters"] = new JsonArray([.. one.Waiters.Select(static person => (JsonNode)Person(person))]),
+            ["holders"] = new JsonArray([.. one.Holders.Select(person => (JsonNode)Person(one, person))]),
+            ["waiters"] = new JsonArray([.. one.Waiters.Select(person => (JsonNode)Person(one, person))]),
         })]),
         ["left_out"] = leftOut,
+        ["incomplete"] = isCutShort,
         ["error"] = null,
     };
 
@@ -146,7 +142,9 @@ internal static class DashboardJson
         CoordErrorCode.NoAuth =>
             "You have no permission. Log in as a user in its access control list.",
         CoordErrorCode.AuthFailed => "The server does not know this user or password. Log in again.",
-        CoordErrorCode.InvalidAcl => "The access control list needs a user: log in again as user:password.",
+        CoordErrorCode.InvalidAcl =>
+            "The server refuses this access control list. It needs at least one entry, and each id must fit its "
+            + "scheme. An entry for yourself (auth) works only if you have logged in as user:password.",
         CoordErrorCode.NoChildrenForEphemerals => "The parent is ephemeral, and ephemeral znodes have no children.",
         CoordErrorCode.QuotaExceeded => "It would exceed a quota.",
         CoordErrorCode.BadArguments => "This name is not valid, or reserved by ZooKeeper.",
@@ -158,7 +156,8 @@ internal static class DashboardJson
         _ => $"The server refuses it: {code}.",
     };
 
-    private static string WhyUnread(CoordErrorCode code) => code switch
+    /// <summary>Why something cannot be shown.</summary>
+    public static string WhyUnread(CoordErrorCode code) => code switch
     {
         CoordErrorCode.NoNode => "There is no such znode.",
         CoordErrorCode.NoAuth => "You have no permission to read it. Log in as a user in its access control list.",
@@ -168,15 +167,16 @@ internal static class DashboardJson
     private static JsonArray Paths(IEnumerable<string> paths) => new(
         [.. paths.Order(StringComparer.Ordinal).Take(MaxPaths).Select(static path => JsonValue.Create(path))]);
 
-    private static JsonObject Person(LockPerson person) => new()
+    private static JsonObject Person(LockReport report, LockPerson person) => new()
     {
         ["who"] = person.Who,
         ["path"] = person.Path,
         ["session"] = Hex(person.Session),
         ["since"] = person.SinceMs,
-        ["token"] = person.FencingToken,
+        ["token"] = person.FencingToken.ToString(CultureInfo.InvariantCulture),
         ["reader"] = person.IsReader,
         ["behind"] = person.Behind,
+        ["notices"] = LockFinder.WouldNotice(report, person),
     };
 
     private static JsonObject StatOf(Stat stat) => new()

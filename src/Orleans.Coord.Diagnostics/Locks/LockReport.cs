@@ -4,10 +4,13 @@ namespace Orleans.Coord.Diagnostics;
 /// <param name="Path">Its znode.</param>
 /// <param name="Who">The name that it stored in its znode, or else the znode's name.</param>
 /// <param name="Session">Its session.</param>
-/// <param name="SinceMs">When it joined the line, in the server's time; milliseconds since 1970.</param>
+/// <param name="SinceMs">When it joined the line, or got the lock; the server's milliseconds since 1970.</param>
 /// <param name="FencingToken">Its fencing token: the zxid that created its znode.</param>
 internal sealed record LockPerson(string Path, string Who, long Session, long SinceMs, long FencingToken)
 {
+    /// <summary>When its znode was last written.</summary>
+    public long ChangedMs { get; init; }
+
     /// <summary>Whether it is a reader of a read-write lock.</summary>
     public bool IsReader { get; init; }
 

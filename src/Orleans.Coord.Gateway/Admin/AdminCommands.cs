@@ -84,6 +84,8 @@ internal sealed class AdminCommands(ReportSource source, AdminAnswers answers)
             isHex ? text[2..] : text, isHex ? NumberStyles.HexNumber : NumberStyles.AllowLeadingSign,
             CultureInfo.InvariantCulture, out long id);
         string? error = !readable ? "close_session requires session_id, a number, or hexadecimal after 0x"
+            : await source.Replica.TryReadAsync(ReportParts.None) is null or { Mode: "read-only" }
+                ? "this silo has no quorum now, so it can end no session"
             : !await source.Replica.TryEndSessionAsync(id) ? $"there is no session {text} here"
             : null;
         await context.WriteErrorAsync(CloseSession, StatusCodes.Status200OK, error);

@@ -18,6 +18,7 @@ internal sealed class ElectionWatch
     private ReplicaId _leader;
     private Term _term;
     private bool _isHeard;
+    private bool _isLed;
     private long _lastSign;
     private long _won;
     private LogIndex _write;
@@ -33,8 +34,11 @@ internal sealed class ElectionWatch
     public ReadOnlyMemory<byte> Greeting =>
         ElectionNote.Write([.. _elections.Where(static one => one.Propagation is not null)]);
 
-    /// <summary>Notes that a message from a member has arrived in the current turn.</summary>
-    public void Heard(ReplicaId from) => _isHeard |= from == _leader;
+    /// <summary>
+    /// Notes that a message from a member has arrived in the current turn. A former leader that comes back to vote is
+    /// no sign of a leader.
+    /// </summary>
+    public void Heard(ReplicaId from) => _isHeard |= _isLed && from == _leader;
 
     /// <summary>Looks at the consensus state after a turn.</summary>
     /// <param name="raft">The consensus state after the turn.</param>
@@ -47,7 +51,7 @@ internal sealed class ElectionWatch
     public ReadOnlyMemory<byte> AfterTurn(RaftNode raft, long now)
     {
         _lastSign = _isHeard ? now : _lastSign;
-        _isHeard = false;
+        (_isHeard, _isLed) = (false, raft.Leader != ReplicaId.None);
         if (raft.Leader != ReplicaId.None && (raft.Leader != _leader || raft.Term != _term))
         {
             Elected(raft, now);

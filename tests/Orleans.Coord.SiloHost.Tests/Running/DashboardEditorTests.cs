@@ -32,6 +32,23 @@ public sealed class DashboardEditorTests(DashboardEditorTests.OneSilo fixture)
         Assert.Equal("0", (await _silo.MonitorAsync(1))["zk_global_sessions"]);
     }
 
+    [Theory]
+    [InlineData("set")]
+    [InlineData("delete")]
+    [InlineData("list")]
+    public async Task A_znode_that_was_created_again_is_not_the_one_that_was_read(string action)
+    {
+        string path = "/again-" + action;
+        await ChangeAsync(path, new() { ["action"] = "create" });
+        string czxid = (string)(await ReadAsync(path))["stat"]!["czxid"]!;
+        await ChangeAsync(path, new() { ["action"] = "delete" });
+        await ChangeAsync(path, new() { ["action"] = "create" });
+        JsonObject wish = new() { ["action"] = action, ["version"] = 0, ["czxid"] = czxid };
+        Assert.Equal("BadVersion", (await ChangeAsync(path, wish)).Code);
+        wish["czxid"] = (string)(await ReadAsync(path))["stat"]!["czxid"]!;
+        Assert.Equal("Ok", (await ChangeAsync(path, wish)).Code);
+    }
+
     [Fact]
     public async Task Access_control_lists_decide_as_for_any_client()
     {

@@ -1,4 +1,9 @@
 using System.CommandLine;
+using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace Orleans.Coord.Cli;
 
@@ -21,7 +26,7 @@ internal sealed class DashboardCommand : CliCommand
     public override string Name => "dashboard";
 
     /// <inheritdoc/>
-    public override string Summary => "Show the servers, locks, sessions and the tree in a browser";
+    public override string Summary => "Show the servers, locks, jobs, sessions and the tree in a browser";
 
     /// <inheritdoc/>
     public override bool InShell => false;
@@ -49,27 +54,56 @@ internal sealed class DashboardCommand : CliCommand
         using AdminLink? admin = AdminLink.OpenIfNamed(context, _admin, _token);
         ConnectionSettings settings = context.Link.Settings;
         await using Link? cluster = settings is { Namespace: null, Root: "" } ? null : new Link(settings.OfCluster());
-        using var server =
-            DashboardServer.Start(context.Get(_port), new EnsembleView(context, admin, cluster ?? context.Link));
+        var dashboard = new EnsembleDashboard(context, admin, cluster ?? context.Link);
+        await using WebApplication server = await ServeAsync(dashboard, context.Get(_port), context.Cancellation);
+
+        // The token comes after the #, and browsers never send that part to a server.
+        string address = $"{server.Urls.Single()}/dashboard/#login={dashboard.Token}";
         if (context.Json)
         {
             context.WriteJson(json =>
             {
                 json.WriteStartObject();
-                json.WriteString("url", server.Address);
+                json.WriteString("url", address);
                 json.WriteEndObject();
             });
         }
         else
         {
-            context.Out.WriteLine(server.Address);
+            context.Out.WriteLine(address);
         }
 
         context.Out.Flush();
         context.Note(
             "Open this address in a browser on this machine. Anybody who has it has your permissions. Ctrl-C ends the "
             + "dashboard.");
-        await server.ServeAsync(context.Cancellation);
+        await server.WaitForShutdownAsync(context.Cancellation);
         return ExitCode.Ok;
+    }
+
+    private static async Task<WebApplication> ServeAsync(
+        EnsembleDashboard dashboard, int port, CancellationToken cancellation)
+    {
+        if (port is < IPEndPoint.MinPort or > IPEndPoint.MaxPort)
+        {
+            throw CliException.Usage($"--port is {port}. It must be between 0 and {IPEndPoint.MaxPort}.");
+        }
+
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, port));
+        // Ctrl-C does not wait for a request whose servers do not answer.
+        builder.Services.AddRoutingCore().Configure<HostOptions>(static host => host.ShutdownTimeout = TimeSpan.Zero);
+        WebApplication server = builder.Build();
+        dashboard.Map(server);
+        try
+        {
+            await server.StartAsync(cancellation);
+            return server;
+        }
+        catch (Exception e) when (e is IOException or System.Net.Sockets.SocketException)
+        {
+            await server.DisposeAsync();
+            throw new CliException($"Port {port} is not available ({e.Message}). Choose another port with --port.");
+        }
     }
 }

@@ -60,31 +60,33 @@ internal sealed class EditCommand : CliCommand
             return ExitCode.Ok;
         }
 
-        await WriteAsync(context, path, data, node.Stat.Version, isJson, file);
+        await WriteAsync(context, path, data, node.Stat, isJson, file);
         Directory.Delete(folder, recursive: true);
         return ExitCode.Ok;
     }
 
     private static async Task WriteAsync(
-        CommandContext context, string path, ReadOnlyMemory<byte> data, int version, bool wasJson, string file)
+        CommandContext context, string path, ReadOnlyMemory<byte> data, Stat read, bool wasJson, string file)
     {
         if (wasJson && DataText.AsJson(data) is null && context.Terminal.InputIsTerminal)
         {
             context.Confirm("The data was valid JSON before, and no longer is. Write it anyway?");
         }
 
-        CoordResult<Stat> written =
-            await context.AskAsync((client, limit) => client.TrySetAsync(path, data, version, limit));
-        if (!written.Succeeded)
+        try
         {
-            throw new CliException(
-                $"{Failures.Explain(written.Code, path)} Nothing was written. Your text is in {file}.",
-                Failures.CodeOf(written.Code));
+            await new LinkTree(context).ChangeAsync(
+                new(ZnodeAction.Set, path, read.Version) { Czxid = read.Czxid, Data = data.ToArray() });
+        }
+        catch (Exception e) when (Failures.Explain(e) is var (message, code))
+        {
+            string outcome = code == ExitCode.Unreachable ? "" : " Nothing was written.";
+            throw new CliException($"{message}{outcome} Your text is in {file}.", code);
         }
 
         if (!context.Quiet)
         {
-            context.Out.WriteLine($"{path}: version {written.Value.Version}, {Units.Size(data.Length)}");
+            context.Out.WriteLine($"{path}: version {read.Version + 1}, {Units.Size(data.Length)}");
         }
     }
 

@@ -1,160 +1,187 @@
 using System.CommandLine;
-using System.Text.Json;
+using System.Text.Json.Nodes;
+using Orleans.Coord.Client.Hosting;
 
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord jobs</c>.</summary>
 internal sealed class JobsCommand : CliCommand
 {
-    private const int ErrorColumns = 60;
+    private const int TextColumns = 60;
 
     private readonly Argument<string> _path =
         PathArgument("root", "The root of the application's connection string (default /)", optional: true);
+
+    private readonly Option<string?> _history = NameOption("--history", "Show a job's last runs");
+    private readonly Option<string?> _pause = NameOption("--pause", "Begin no further run of a job");
+    private readonly Option<string?> _resume = NameOption("--resume", "End a job's pause");
+    private readonly Option<string?> _run = NameOption("--run", "Run a job once now, even if it is paused");
 
     /// <inheritdoc/>
     public override string Name => "jobs";
 
     /// <inheritdoc/>
-    public override string Summary => "Show scheduled jobs: their last and next run, its runner and its outcome";
+    public override string Summary => "Show scheduled jobs and their runs; pause, resume or run one";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
     [
-        ("coord jobs", "the jobs below /scheduled-jobs"),
+        ("coord jobs", "all jobs; the exit code is 1 if one has failed or is overdue"),
+        ("coord jobs --history Report", "its last ten runs, with their errors"),
+        ("coord jobs --pause Report", "until --resume, also across deployments"),
+        ("coord jobs --run Report", "once, on one of its hosts"),
         ("coord jobs --json", "with exact times and whole errors"),
     ];
 
+    private Option<string?>[] Choices => [_history, _pause, _resume, _run];
+
     /// <inheritdoc/>
-    public override void Define(Command command) => command.Arguments.Add(_path);
+    public override void Define(Command command)
+    {
+        command.Arguments.Add(_path);
+        Array.ForEach(Choices, command.Options.Add);
+    }
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
-        string parent = Znodes.Join(context.Path(_path), "scheduled-jobs");
-        ZnodeChildren? names = await context.AskAsync((client, limit) => client.TryGetChildrenAsync(parent, limit));
-        var jobs = new List<JobReport>();
-        foreach (string name in (names?.Names ?? []).Order(StringComparer.Ordinal))
+        var board = new JobBoard(new LinkTree(context));
+        string folder = JobBoard.FolderOf(context.Path(_path));
+        Option<string?>[] chosen = Array.FindAll(Choices, option => context.Get(option) is not null);
+        if (chosen is not [var choice])
         {
-            if (await ReadAsync(context, Znodes.Join(parent, name)) is { } job)
-            {
-                jobs.Add(job);
-            }
+            return chosen.Length == 0
+                ? Show(context, folder, await board.ListAsync(folder), WriteJobs)
+                : throw CliException.Usage("Use only one of --history, --pause, --resume and --run.");
+        }
+
+        string name = context.Get(choice)!;
+        JobReport report = (JobSchedule.IsName(name) ? await board.ReadAsync(Znodes.Join(folder, name)) : null)
+            ?? throw new CliException($"There is no job '{name}' below {folder}. `coord jobs` lists them.");
+        if (report.Job is not { } job)
+        {
+            throw new CliException(report.Error!);
+        }
+
+        if (choice == _history)
+        {
+            return Show(context, folder, [report], WriteRuns);
+        }
+
+        JobAction action = choice == _pause ? JobAction.Pause : choice == _resume ? JobAction.Resume : JobAction.Run;
+        (bool isDone, string text) =
+            await board.OrderAsync(report.Path, action, $"{Environment.UserName}@{Environment.MachineName}");
+        if (!isDone && action == JobAction.Run)
+        {
+            throw new CliException(Plain(text), ExitCode.Conflict);
         }
 
         if (context.Json)
         {
-            context.WriteJson(json => WriteJson(json, jobs));
+            context.WriteJson(json => new JsonObject { ["path"] = report.Path, ["changed"] = isDone }.WriteTo(json));
         }
-        else if (jobs.Count == 0)
+        else if (!context.Quiet)
         {
-            context.Note($"there are no jobs below {parent}");
+            context.Out.WriteLine(Plain(text));
         }
-        else
+
+        if (job.Hosts == 0 && action != JobAction.Pause)
         {
-            WriteTable(context, jobs);
+            context.Warn($"no host has the job {name} at the moment.");
         }
 
         return ExitCode.Ok;
     }
 
-    private static async Task<JobReport?> ReadAsync(CommandContext context, string path)
+    private static Option<string?> NameOption(string option, string description) =>
+        new(option) { Description = description, HelpName = "JOB" };
+
+    private static int Show(
+        CommandContext context, string folder, List<JobReport> found, Action<CommandContext, CoordJobStatus[]> write)
     {
-        try
+        JobReport[] readable = [.. found.Where(static one => one.Job is not null)];
+        if (context.Json)
         {
-            ZnodeData? node = await context.AskAsync((client, limit) => client.TryGetAsync(path, limit));
-            if (node is null || node.Data.IsEmpty)
-            {
-                return null;
-            }
-
-            Stat? runners = await context.AskAsync((client, limit) => client.ExistsAsync(path + "/runners", limit));
-            return JobReport.Parse(path, node.Data, runners?.NumChildren ?? 0);
+            context.WriteJson(
+                json => new JsonArray([.. readable.Select(one => JobBoard.ToJson(one.Path, one.Job!))]).WriteTo(json));
         }
-        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+        else if (readable.Length > 0)
         {
-            context.Note($"you may not read {path}");
+            write(context, [.. readable.Select(static one => one.Job!)]);
         }
-        catch (Exception e) when (
-            e is JsonException or KeyNotFoundException or InvalidOperationException or FormatException)
+        else if (found.Count == 0)
         {
-            context.Note($"{path} does not hold the state of a job");
+            context.Note($"there are no jobs below {folder}");
         }
 
-        return null;
+        foreach (string problem in found.Select(static one => one.Job?.Problem ?? one.Error).OfType<string>())
+        {
+            context.Note(Plain(problem));
+        }
+
+        return readable.Any(static one => one.Job!.Problem is not null) ? ExitCode.Failed : ExitCode.Ok;
     }
 
-    private static void WriteTable(CommandContext context, List<JobReport> jobs)
+    private static void WriteJobs(CommandContext context, CoordJobStatus[] jobs)
     {
         var table = new TextTable("JOB", "SCHEDULE", "LAST RUN", "OUTCOME", "RUNNER", "NEXT RUN", ">HOSTS", "ERROR");
-        foreach (JobReport job in jobs)
+        foreach (CoordJobStatus job in jobs)
         {
-            Func<string, string> paint = job.Outcome switch
-            {
-                "succeeded" or "running" or null => context.Paint.Good,
-                "retrying" or "interrupted" => context.Paint.Warn,
-                _ => context.Paint.Bad,
-            };
+            CoordJobRunStatus? last = job.Runs is [var newest, ..] ? newest : null;
             table.Add(
-                new(Znodes.Name(job.Path), context.Paint.Name),
-                Plain($"{job.Schedule} {job.TimeZone}"),
-                Time(job.StartedAt),
-                new(Plain(job.Outcome ?? "-") + (job.Attempt > 1 ? $" (attempt {job.Attempt})" : ""), paint),
-                Plain(job.Runner ?? "-"),
-                Time(job.Next),
+                new(job.Name, context.Paint.Name),
+                Short($"{job.Schedule} {job.TimeZone}"),
+                Time(last?.StartedAt),
+                last is null ? "-" : Outcome(context.Paint, last),
+                Short(last?.Runner ?? "-"),
+                Next(context.Paint, job),
                 new($"{job.Hosts}", job.Hosts == 0 ? context.Paint.Bad : context.Paint.Good),
-                job.Error is null ? "" : Plain(job.Error));
+                Short(last?.Error ?? ""));
         }
 
         table.Write(context.Out, context.Paint, withHeadings: !context.Quiet);
-
-        static string Time(DateTimeOffset? time) =>
-            time is { } known ? Units.Time(known.ToUnixTimeMilliseconds()) : "-";
-
-        // Anybody may have written it, so it must not reach the terminal with control characters.
-        static string Plain(string text) =>
-            string.Concat(text.Take(ErrorColumns).Select(static letter => char.IsControl(letter) ? ' ' : letter))
-            + (text.Length > ErrorColumns ? "…" : "");
     }
 
-    private static void WriteJson(Utf8JsonWriter json, List<JobReport> jobs)
+    private static void WriteRuns(CommandContext context, CoordJobStatus[] jobs)
     {
-        json.WriteStartArray();
-        foreach (JobReport job in jobs)
+        var table = new TextTable("STARTED", ">TOOK", "OUTCOME", "RUNNER", "FOR", "ERROR");
+        foreach (CoordJobRunStatus run in jobs[0].Runs)
         {
-            json.WriteStartObject();
-            json.WriteString("path", job.Path);
-            json.WriteNumber("hosts", job.Hosts);
-            json.WriteString("outcome", job.Outcome);
-            json.WritePropertyName("state");
-            job.State.WriteTo(json);
-            json.WriteEndObject();
+            table.Add(
+                Time(run.StartedAt),
+                run.EndedAt is { } end ? Units.Duration(end - run.StartedAt) : "-",
+                Outcome(context.Paint, run),
+                Short(run.Runner),
+                run.RequestedBy is { } by ? Short(by) : Time(run.ScheduledFor),
+                Plain(run.Error ?? ""));
         }
 
-        json.WriteEndArray();
+        table.Write(context.Out, context.Paint, withHeadings: !context.Quiet);
     }
 
-    /// <summary>
-    /// A job's znode, in the form that docs/recipes/jobs.md describes, and how many processes have the job.
-    /// </summary>
-    private sealed record JobReport(
-        string Path, JsonElement State, int Hosts, string? Schedule, string? TimeZone, DateTimeOffset? Next,
-        DateTimeOffset? StartedAt, string? Outcome, int Attempt, string? Runner, string? Error)
+    private static Cell Next(Paint paint, CoordJobStatus job) => job switch
     {
-        public static JobReport Parse(string path, ReadOnlyMemory<byte> data, int hosts)
-        {
-            using JsonDocument document = JsonDocument.Parse(data);
-            JsonElement state = document.RootElement.Clone();
-            JsonElement? last = Find(state, "last");
-            string? outcome = Find(last, "outcome")?.GetString();
-            return new(
-                path, state, hosts, state.GetProperty("schedule").GetString(),
-                state.GetProperty("timeZone").GetString(),
-                Find(state, "next")?.GetDateTimeOffset(), Find(last, "startedAt")?.GetDateTimeOffset(),
-                outcome == "running" && hosts == 0 ? "interrupted" : outcome, Find(last, "attempt")?.GetInt32() ?? 0,
-                Find(last, "runner")?.GetString(), Find(last, "error")?.GetString());
-        }
+        { IsOverdue: true } => new Cell("overdue", paint.Bad),
+        { RequestedBy: { } by } => new Cell(Short($"now, for {by}"), paint.Warn),
+        { PausedBy: { } by } => new Cell(Short($"paused by {by}"), paint.Warn),
+        _ => Time(job.NextRunAt),
+    };
 
-        private static JsonElement? Find(JsonElement? parent, string name) =>
-            parent is { } known && known.TryGetProperty(name, out JsonElement found) ? found : null;
-    }
+    private static Cell Outcome(Paint paint, CoordJobRunStatus run) => new(
+        Short(run.OutcomeText) + (run.Attempt > 1 ? $" (attempt {run.Attempt})" : ""),
+        run.Outcome switch
+        {
+            CoordJobOutcome.Succeeded or CoordJobOutcome.Running => paint.Good,
+            CoordJobOutcome.Retrying or CoordJobOutcome.Interrupted => paint.Warn,
+            _ => paint.Bad,
+        });
+
+    private static string Time(DateTimeOffset? time) =>
+        time is { } known ? Units.Time(known.ToUnixTimeMilliseconds()) : "-";
+
+    private static string Short(string text) => Plain(text.Length > TextColumns ? text[..TextColumns] + "…" : text);
+
+    // Anybody may have written it, so it must not reach the terminal with control characters.
+    private static string Plain(string text) =>
+        string.Concat(text.Select(static letter => char.IsControl(letter) ? ' ' : letter));
 }

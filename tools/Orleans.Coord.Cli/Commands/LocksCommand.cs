@@ -10,11 +10,22 @@ internal sealed partial class LocksCommand : CliCommand
     private readonly Argument<string> _path = PathArgument("path", "Where to look (default /)", optional: true);
     private readonly Option<bool> _waited = new("--waited") { Description = "Only those with waiters" };
 
+    private readonly Option<long?> _free = new("--free")
+    {
+        Description = "Take the lock from the holder with this fencing token",
+        HelpName = "TOKEN",
+    };
+
+    private readonly Option<bool> _force = new("--force")
+    {
+        Description = "With --free: also if the holder would not notice, because you know that it has stopped",
+    };
+
     /// <inheritdoc/>
     public override string Name => "locks";
 
     /// <inheritdoc/>
-    public override string Summary => "Show locks, elections, semaphores, queues and groups, and who waits";
+    public override string Summary => "Show locks, elections, semaphores, queues and groups; free a stuck one";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -22,6 +33,7 @@ internal sealed partial class LocksCommand : CliCommand
         ("coord locks", "everything in the tree"),
         ("coord locks /locks/invoices", "one lock"),
         ("coord locks --waited", "only those that somebody waits for"),
+        ("coord locks /locks/invoices --free 4711", "frees the holder whose token is 4711, and never a later one"),
     ];
 
     /// <inheritdoc/>
@@ -29,6 +41,8 @@ internal sealed partial class LocksCommand : CliCommand
     {
         command.Arguments.Add(_path);
         command.Options.Add(_waited);
+        command.Options.Add(_free);
+        command.Options.Add(_force);
     }
 
     /// <inheritdoc/>
@@ -43,8 +57,14 @@ internal sealed partial class LocksCommand : CliCommand
             throw new CliException($"There is no znode {root}.");
         }
 
-        List<LockReport> found = await new LockReader(context).ReadAsync(root);
+        var tree = new LinkTree(context);
+        List<LockReport> found = await new LockFinder(tree).ReadAsync((await tree.FindEphemeralsAsync(root)).Paths);
         Dictionary<long, string> origins = await asking;
+        if (context.Get(_free) is { } token)
+        {
+            return await FreeAsync(context, tree, found, token);
+        }
+
         foreach (LockReport report in found.Where(static one => one.All().Any(who => NearWrap().IsMatch(who.Path))))
         {
             context.Warn($"the sequence numbers of {report.Path} are near 2^31, or have passed it. From then on, "
@@ -67,6 +87,55 @@ internal sealed partial class LocksCommand : CliCommand
         else
         {
             WriteTable(context, found, origins);
+        }
+
+        return ExitCode.Ok;
+    }
+
+    // One transaction may have taken several locks, which then share a token.
+    private async Task<int> FreeAsync(CommandContext context, LinkTree tree, List<LockReport> found, long token)
+    {
+        List<LockReport> freed = [];
+        foreach (LockReport report in found)
+        {
+            if (report.Holders.FirstOrDefault(holder => holder.FencingToken == token) is not { } holder)
+            {
+                continue;
+            }
+
+            if (!LockFinder.WouldNotice(report, holder) && !context.Get(_force))
+            {
+                throw new CliException(
+                    $"{holder.Who} seems to use another library or an older SDK. It might not notice, and work on "
+                    + "beside the next holder. End its session instead, with `coord sessions "
+                    + $"{Units.Hex(holder.Session)} --end`. If you know that it has stopped, add --force.");
+            }
+
+            try
+            {
+                await tree.ChangeAsync(LockFinder.Freeing(holder));
+                freed.Add(report with { Holders = [holder], Waiters = [] });
+            }
+            catch (CoordException e) when (e.Code is CoordErrorCode.NoNode or CoordErrorCode.BadVersion)
+            {
+                // It has left meanwhile.
+            }
+        }
+
+        if (freed.Count == 0)
+        {
+            throw new CliException(
+                $"No holder has the token {token}, so nothing was freed. It may have released its lock meanwhile.",
+                ExitCode.Conflict);
+        }
+
+        if (context.Json)
+        {
+            context.WriteJson(json => WriteJson(json, freed, []));
+        }
+        else if (!context.Quiet)
+        {
+            freed.ForEach(report => context.Out.WriteLine($"{report.Holders[0].Who} no longer holds {report.Path}."));
         }
 
         return ExitCode.Ok;

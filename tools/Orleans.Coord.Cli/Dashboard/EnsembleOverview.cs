@@ -64,7 +64,7 @@ internal static class EnsembleOverview
         return new JsonObject
         {
             ["elections"] = elections, ["alone"] = servers is [{ Role: "standalone" }], ["scope"] = "ensemble",
-            ["error"] = null,
+            ["error"] = servers.All(static one => one.Problem is not null) ? "No server serves clients now." : null,
         };
     }
 

@@ -41,7 +41,8 @@ internal static partial class EphemeralPaths
         var origins = new Dictionary<long, string>();
         foreach (Match connection in answers.SelectMany(text => Connection().Matches(text ?? "")))
         {
-            origins[Units.ParseZxid(connection.Groups["session"].Value)] = connection.Groups["from"].Value;
+            origins[Units.ParseZxid(connection.Groups["session"].Value)] =
+                DashboardJson.Origin(connection.Groups["from"].Value);
         }
 
         return origins;

@@ -89,7 +89,7 @@ internal static partial class SessionReader
                 string facts = match.Groups["facts"].Value;
                 found[id] = Of(id) with
                 {
-                    From = match.Groups["from"].Value,
+                    From = DashboardJson.Origin(match.Groups["from"].Value),
                     Server = one.Server,
                     TimeoutMs = Number(facts, "to"),
                     SinceMs = Number(facts, "est"),

@@ -1,10 +1,14 @@
 // A znode's access control list, and its editor.
 import { el, problem, table } from './dom.js';
 import { change } from './api.js';
+import { host } from './host.js';
 
 const PERMISSIONS = ['Read', 'Write', 'Create', 'Delete', 'Admin'];
 // What the id says; `null` if it has no known meaning.
 const SCHEMES = { world: null, auth: null, digest: 'user:hash', ip: '10.0.0.0/8', x509: 'CN=name', sasl: 'name' };
+
+// A name, and a hash of SHA-1 or of 256 bits in base64. A password in its place would lock everybody out.
+const DIGEST = /^[^:]+:([A-Za-z0-9+/]{27}|[A-Za-z0-9+/]{43})=$/;
 
 const has = (entry, permission) => entry.permissions === 'All' || entry.permissions.split(', ').includes(permission);
 
@@ -50,8 +54,15 @@ function editor(answer, done) {
   answer.acl.forEach(add);
   async function save(event) {
     event.preventDefault();
-    const result = await change(answer.path, { action: 'list', version: answer.stat.aversion,
-      acl: rows.map((one) => one.read()) }).catch((reason) => ({ error: reason.message }));
+    const acl = rows.map((one) => one.read());
+    if (acl.some((entry) => entry.scheme === 'digest' && !DIGEST.test(entry.id))) {
+      wrong.replaceChildren(problem('The id of a digest is user:hash, not user:password. To add a user by the '
+        + 'password, log in as that user, and choose the scheme auth.'));
+      return;
+    }
+    const result = await change(answer.path,
+      { action: 'list', version: answer.stat.aversion, czxid: answer.stat.czxid, acl })
+      .catch((reason) => ({ error: reason.message }));
     if (!result.error) {
       done('Saved.');
       return;
@@ -69,7 +80,7 @@ function editor(answer, done) {
       el('button', { type: 'submit', text: 'Save' })));
 }
 
-/** The card; null if the user may not see the list. `done` reloads the znode. */
+/** The card; null if the user may not see the list. `done` is called when its editor closes. */
 export function aclCard(answer, done) {
   if (!answer.acl) return null;
   const name = 'Access control list';
@@ -81,5 +92,6 @@ export function aclCard(answer, done) {
       edit.hidden = true;
       body.querySelector('select').focus();
     } });
-  return el('section', { class: 'card' }, el('div', { class: 'row' }, el('h3', { text: name }), edit), body);
+  return el('section', { class: 'card' }, el('div', { class: 'row' }, el('h3', { text: name }),
+    host.isReadOnly ? null : edit), body);
 }

@@ -1,4 +1,7 @@
-// Asks the silo. The token lives as long as the browser's tab.
+// Asks the page's server. The token lives as long as the browser's tab. An application has a login of its own.
+import { host } from './host.js';
+
+const PATIENCE_MS = 30000;
 const TOKEN = 'coord-token';
 const IDENTITY = 'coord-identity';
 
@@ -22,27 +25,37 @@ export class LoginNeeded extends Error {}
 const utf8 = (text) => String.fromCharCode(...new TextEncoder().encode(text));
 
 function headers() {
+  if (host.isApplication) return { 'X-Requested-With': 'dashboard' };
   const { token, identity } = login;
   // The super user needs no token, and is that user for znodes too.
   const isUser = token.includes(':');
   const user = identity || (isUser ? token : '');
-  return { Authorization: isUser ? `digest ${utf8(token)}` : `Bearer ${token}`,
+  return { Authorization: isUser ? `digest ${utf8(token)}` : `Bearer ${utf8(token)}`,
     ...(user ? { 'Coord-Identity': `digest ${btoa(utf8(user))}` } : {}) };
 }
 
 async function ask(url, options) {
-  if (!login.token) throw new LoginNeeded('');
+  if (!host.isApplication && !login.token) throw new LoginNeeded('');
   let response;
+  let text;
   try {
-    response = await fetch(url, { ...options, headers: headers(), cache: 'no-store' });
+    response = await fetch(url, { ...options, headers: headers(), cache: 'no-store', redirect: 'manual',
+      signal: AbortSignal.timeout(PATIENCE_MS) });
+    text = await response.text();
   } catch {
-    throw new Error('The silo does not answer. The silo or the network may be down.');
+    const doubt = options.method ? ' Check whether the change happened before you try again.' : '';
+    throw new Error(`The server does not answer. It or the network may be down.${doubt}`);
   }
-  if (response.status === 401 || response.status === 403) {
-    throw new LoginNeeded('The token is wrong, or the user is not the super user.');
-  }
-  if (response.status === 503) throw new Error('The silo is busy. Try again in a moment.');
-  return response.json();
+  const isRefused = response.status === 401 || response.status === 403;
+  if (isRefused && !host.isApplication) throw new LoginNeeded('The token is wrong, or the user is not the super user.');
+  const type = response.headers.get('Content-Type') ?? '';
+  // A silo answers with a sentence if it no longer has the page's namespace.
+  const answer = type.startsWith('application/json') ? JSON.parse(text)
+    : { error: type.startsWith('text/plain') && text.length < 300 ? text.trim() || null : null };
+  if (response.ok) return answer;
+  // An application redirects to its login page when a login has ended.
+  throw new Error(answer.error ?? (isRefused || response.type === 'opaqueredirect'
+    ? 'You are no longer logged in. Load the page again.' : `The server answers with status ${response.status}.`));
 }
 
 /** Reads one of the dashboard's own endpoints. */
@@ -61,6 +74,9 @@ export const linkTo = (name) => `${SILO}${name ? `namespaces/${encodeURIComponen
 /** Creates, changes or deletes a znode. Returns its path, and an error message or null. */
 export const change = (path, wish) => ask(`api/znode?${new URLSearchParams({ path })}`,
   { method: 'POST', body: JSON.stringify(wish) });
+
+/** Pauses, resumes or runs a job. Returns whether that has changed anything, and a sentence. */
+export const order = (path, action) => ask(`api/job?${new URLSearchParams({ path, action })}`, { method: 'POST' });
 
 /** Ends a session. Returns an error message, or null. */
 export async function endSession(id) {

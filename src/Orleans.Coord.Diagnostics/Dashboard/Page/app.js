@@ -1,6 +1,9 @@
 // Login, views and polling: every two seconds, and not while the page is hidden.
 import { el, grow, problem } from './dom.js';
 import { get, grid, linkTo, login, LoginNeeded } from './api.js';
+import { host } from './host.js';
+import { ask } from './dialog.js';
+import { application } from './application.js';
 import { overview } from './overview.js';
 import { tree } from './tree.js';
 import { sessions } from './sessions.js';
@@ -10,22 +13,38 @@ import { elections } from './elections.js';
 import { namespaces } from './namespaces.js';
 
 const PERIOD_MS = 2000;
-const views = { overview, locks, jobs, sessions, tree, elections, namespaces };
+const LATE_MS = 3000;
+const views = host.isApplication ? { overview: application, locks, jobs, tree }
+  : { overview, locks, jobs, sessions, tree, elections, namespaces };
 const main = document.getElementById('main');
 const state = document.getElementById('state');
 const tabs = document.getElementById('tabs');
 const logout = document.getElementById('logout');
+const lost = document.getElementById('lost');
+const isIn = () => host.isApplication || login.token;
 let current = null;
 let timer = 0;
 
 function place() {
-  const [name, path] = location.hash.slice(1).split('=');
-  return { name: views[name] ? name : 'overview', path: path ? decodeURIComponent(path) : '/' };
+  const [[name, path] = []] = new URLSearchParams(location.hash.slice(1).replaceAll('+', '%2B'));
+  return { name: Object.hasOwn(views, name) ? name : 'overview', path: path || '/' };
+}
+
+// Says in the header, which is always in sight, that the view is old. Without a reason it takes that back.
+function warn(why) {
+  const since = current?.shownAt;
+  const text = !why ? '' : `${why.replace(/\.?$/, '.')}${
+    since ? ` What you see is from ${since.toLocaleString()}.` : ''} The page keeps trying.`;
+  // Set only after a change, because screen readers would announce it again.
+  if (lost.textContent !== text) lost.textContent = text;
+  lost.hidden = !why;
+  document.body.classList.toggle('stale', Boolean(why));
 }
 
 function showLogin(why) {
   clearTimeout(timer);
   current = null;
+  warn(null);
   tabs.hidden = logout.hidden = true;
   state.textContent = '';
   const token = el('input', { id: 'token', type: 'password', required: true, autocomplete: 'off',
@@ -55,26 +74,31 @@ function showLogin(why) {
 }
 
 async function refresh() {
-  clearTimeout(timer);
   const view = current;
-  if (view === null || document.hidden) return;
-  try {
-    await view.refresh();
-    if (view !== current) return;
-    grow(main);
-    document.getElementById('lost')?.remove();
-  } catch (error) {
-    if (view !== current) return;
-    if (error instanceof LoginNeeded) {
-      login.clear();
-      showLogin(error.message);
-      return;
-    }
-    if (document.getElementById('lost')) document.getElementById('lost').textContent = error.message;
-    else main.prepend(el('p', { id: 'lost', class: 'problem', role: 'alert', text: error.message }));
-  }
+  if (view === null || view.isAsking || document.hidden) return;
   clearTimeout(timer);
-  timer = setTimeout(refresh, PERIOD_MS);
+  view.isAsking = true;
+  const began = new Date();
+  // A frozen server neither answers nor refuses.
+  const late = setTimeout(() => {
+    if (view === current && lost.hidden) warn('The server does not answer.');
+  }, LATE_MS);
+  const error = await view.refresh().then(() => null, (reason) => reason);
+  clearTimeout(late);
+  view.isAsking = false;
+  if (view !== current) return;
+  if (error instanceof LoginNeeded) {
+    login.clear();
+    showLogin(error.message);
+    return;
+  }
+  if (error === null) {
+    view.shownAt = new Date();
+    grow(main);
+  }
+  warn(error?.message);
+  // A view that is costly to read is read less often.
+  timer = setTimeout(refresh, Math.min(Math.max(PERIOD_MS, Date.now() - began), 2 * PERIOD_MS));
 }
 
 function markTab() {
@@ -102,12 +126,14 @@ async function offerMap() {
 function open() {
   const { name, path } = place();
   markTab();
-  if (!document.getElementById('map')) offerMap();
+  if (!host.isApplication && !document.getElementById('map')) offerMap();
   const title = path === '/' ? `${name[0].toUpperCase()}${name.slice(1)}` : path;
   document.title = `${title} – Orleans.Coord`;
   main.setAttribute('aria-label', title);
   main.replaceChildren();
   current = views[name](main, { path, state, get, grid, linkTo });
+  current.hash = location.hash;
+  if (!lost.hidden) warn('The server does not answer.');
   refresh();
 }
 
@@ -118,11 +144,12 @@ function start() {
     login.set(given, '');
     history.replaceState(null, '', '#overview');
   }
-  if (!login.token) {
+  if (!isIn()) {
     showLogin('');
     return;
   }
-  tabs.hidden = logout.hidden = false;
+  tabs.hidden = false;
+  logout.hidden = host.isApplication;
   open();
 }
 
@@ -130,12 +157,30 @@ logout.addEventListener('click', () => {
   login.clear();
   showLogin('');
 });
+document.getElementById('skip').addEventListener('click', (event) => {
+  // The address's fragment names the view.
+  event.preventDefault();
+  main.focus();
+});
 addEventListener('hashchange', () => {
-  if (!login.token) return;
+  if (!isIn()) return;
+  if (current?.isUnsaved?.()) {
+    const wanted = location.hash;
+    history.replaceState(null, '', current.hash);
+    ask('Discard your changes?', 'You have not saved them.', 'Discard them', 'Keep editing', () => {
+      current = null;
+      location.hash = wanted;
+    });
+    return;
+  }
   open();
   // The focused element may be gone. So the new view gets the focus, and a screen reader announces it.
   main.focus({ preventScroll: true });
   scrollTo(0, 0);
 });
+addEventListener('beforeunload', (event) => {
+  if (current?.isUnsaved?.()) event.preventDefault();
+});
+[...tabs.children].filter((tab) => !views[tab.hash.slice(1)]).forEach((tab) => tab.remove());
 document.addEventListener('visibilitychange', refresh);
 start();

@@ -64,6 +64,12 @@ const dump = (data) => rows(data, (row, at) => `${at.toString(16).padStart(6, '0
   row.map(pair).join(' ').padEnd(47)}  ${
   row.map((byte) => (byte >= 32 && byte < 127 ? String.fromCharCode(byte) : '.')).join('')}`);
 
+/** The first bytes of longer data, without a character of UTF-8 that the cut has split. */
+export function withoutSplitEnd(data) {
+  const whole = [0, 1, 2, 3].map((less) => data.subarray(0, data.length - less));
+  return whole.find((part) => textOf(part) !== null) ?? data;
+}
+
 /** The data in each format that fits, as text. The best format is the first. */
 export function readings(data) {
   const text = textOf(data);

@@ -92,5 +92,20 @@ export function table(caption, heads, rows) {
 /** A link into the tree. */
 export const pathLink = (path) => el('a', { class: 'path', href: `#tree=${encodeURIComponent(path)}`, text: path });
 
+/** A place for the outcome of a button. It scrolls into sight, because the button may be far from it. */
+export function notice() {
+  const element = el('div', { class: 'notice', role: 'status' });
+  const show = (line) => {
+    element.replaceChildren(line);
+    element.scrollIntoView({ block: 'nearest' });
+  };
+  return {
+    element,
+    fine: (text) => show(el('p', { class: 'fine', text: `✓ ${text}` })),
+    wrong: (text) => show(problem(text)),
+    clear: () => element.replaceChildren(),
+  };
+}
+
 /** An error message, which screen readers announce. */
 export const problem = (text) => el('p', { class: 'problem', role: 'alert', text });

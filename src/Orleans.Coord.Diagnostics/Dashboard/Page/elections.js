@@ -56,7 +56,8 @@ export function elections(main, { state, get }) {
       if (shown === JSON.stringify(answer)) return;
       shown = JSON.stringify(answer);
       const all = answer.elections.toReversed();
-      summary.textContent = answer.alone ? 'This silo is the only member. It needs no election.'
+      summary.textContent = answer.leaderless ? 'This silo has no leader now. The elections below are earlier ones.'
+        : answer.alone ? 'This silo is the only member. It needs no election.'
         : all.length === 0 ? 'No election is known.'
           : answer.scope === 'ensemble' ? 'The newest election. Use --admin to see all that are remembered.'
             : all.length === 1 ? 'One election is known.' : `${count(all.length)} elections, newest first.`;

@@ -35,6 +35,9 @@ export class Names {
   /** Whether the reader has filtered or gone further, and would miss that place. */
   get isUsed() { return this.filter.value !== '' || this.names.length > SCREENFUL; }
 
+  /** Whether its last reading has failed. */
+  get hasFailed() { return this.wrong.childElementCount > 0; }
+
   /** Reads the first names again, or the next ones. */
   async load(again) {
     this.round += 1;
@@ -83,7 +86,8 @@ export class Names {
       : this.next !== null ? `${count(names.length)} of ${count(total)} are shown` : total === 0 ? 'None.' : '';
     this.list.scrollTop = this.top;
     const open = this.linkOf(current);
-    const y = open ? open.offsetTop - this.list.scrollTop : 0;
+    if (!open) return;
+    const y = open.offsetTop - this.list.scrollTop;
     if (y < 0 || y > this.list.clientHeight - 30) this.list.scrollTop = open.offsetTop - this.list.clientHeight / 2;
   }
 }

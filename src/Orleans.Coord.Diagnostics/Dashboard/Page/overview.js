@@ -192,6 +192,7 @@ export function overview(main, { state, get }) {
   return {
     async refresh() {
       const answer = await get('overview', { since: history.at(-1)?.at ?? 0 });
+      if (answer.error) throw new Error(answer.error);
       state.textContent = answer.id ? `Member ${answer.id}, ${answer.state}` : answer.state;
       // Rebuilt only after a change, because screen readers would announce it again.
       const glanced = JSON.stringify([answer.warnings, answer.leader, answer.state, answer.figures.coord_term]);

@@ -1,5 +1,5 @@
 // The sessions: their clients, ephemeral znodes and watches. A session can be ended here.
-import { ago, count, duration, el, pathLink, problem } from './dom.js';
+import { ago, count, duration, el, notice, pathLink } from './dom.js';
 import { endSession } from './api.js';
 import { ask } from './dialog.js';
 
@@ -36,8 +36,8 @@ export function sessions(main, { path, state, get }) {
     value: path === '/' ? '' : path });
   const list = el('ul', { class: 'plain' });
   const summary = el('p', { class: 'hint', role: 'status' });
-  const said = el('div');
-  main.append(el('h2', { text: 'Sessions' }), filter, summary, said, list);
+  const said = notice();
+  main.append(el('h2', { text: 'Sessions' }), filter, summary, said.element, list);
   let shown = '';
   let answer = { sessions: [], total: 0 };
   const matches = (session) => [session.id, session.client ?? '', ...session.ephemerals, ...session.watches]
@@ -47,9 +47,10 @@ export function sessions(main, { path, state, get }) {
     `Its ${count(session.ephemeral_count)} ephemeral znodes and its locks are deleted. Its client needs a new session.`,
     'End it', 'Keep it', async () => {
       const error = await endSession(session.id).catch((reason) => reason.message);
-      said.replaceChildren(error ? problem(error)
-        : el('p', { class: 'fine', role: 'status', text: `✓ Session ${session.id} is ended.` }));
-      await load();
+      if (error) said.wrong(error);
+      else said.fine(`Session ${session.id} is ended.`);
+      // If this fails, the next regular refresh says why.
+      await load().catch(() => {});
     });
 
   function draw() {
@@ -67,7 +68,7 @@ export function sessions(main, { path, state, get }) {
   }
 
   async function load() {
-    const next = await get('sessions');
+    const next = await get('sessions', { id: filter.value.trim() });
     if (next.error) throw new Error(next.error);
     state.textContent = '';
     answer = next;

@@ -1,10 +1,11 @@
 // The tree's browser: a znode beside its siblings, with its children, data, stat and access control list.
-import { bytes, count, el, moment, problem } from './dom.js';
-import { bytesOf, draft, fromBase64, readings, toBase64 } from './data.js';
+import { bytes, count, el, moment, notice, problem } from './dom.js';
+import { bytesOf, draft, fromBase64, readings, toBase64, withoutSplitEnd } from './data.js';
 import { ask } from './dialog.js';
 import { aclCard } from './acl.js';
 import { addChild } from './create.js';
 import { change, get, login } from './api.js';
+import { host } from './host.js';
 import { Names, to } from './names.js';
 
 const MOST_BYTES = 65536;
@@ -26,7 +27,7 @@ function crumbs(path) {
 }
 
 function childrenCard(answer, list) {
-  const add = answer.stat.kind === 'ephemeral' ? null
+  const add = answer.stat.kind === 'ephemeral' || host.isReadOnly ? null
     : el('button', { type: 'button', class: 'quiet end', text: 'New child',
       onclick: () => addChild(answer.path, (path) => {
         forget();
@@ -48,9 +49,9 @@ function formats(names, choose) {
 function conflict(answer, save) {
   const box = el('div');
   const look = async () => {
-    const now = await get('znode', { path: answer.path });
+    const now = await get('znode', { path: answer.path }).catch((reason) => ({ error: reason.message }));
     if (!now.stat) {
-      box.replaceChildren(problem('The znode was deleted.'));
+      box.replaceChildren(problem(now.error));
       return;
     }
     const theirs = now.data === undefined ? now.error : Object.values(readings(fromBase64(now.data)))[0];
@@ -58,7 +59,7 @@ function conflict(answer, save) {
       el('pre', { tabindex: '0', 'aria-label': 'Current data', text: theirs }),
       el('div', { class: 'row buttons' }, el('button', { type: 'button', class: 'danger', text: 'Overwrite it',
         onclick: (event) => {
-          answer.stat.version = now.stat.version;
+          answer.stat = now.stat;
           save(event);
         } })));
   };
@@ -72,13 +73,17 @@ function editor(answer, data, format, done) {
   text.value = draft(data, format);
   const wrong = el('div');
   let current = format;
+  // Text that nobody has touched stands for the exact bytes, which its format may lay out differently.
+  let untouched = text.value;
+  let bytesNow = data;
+  const read = () => (text.value === untouched ? bytesNow : bytesOf(text.value, current, data));
   const names = formats(['JSON', 'Text', 'Hex'], (name) => {
     try {
-      const now = bytesOf(text.value, current, data);
+      const now = read();
       const next = draft(now, name);
       if (next === undefined) throw new Error(`This is not ${name === 'JSON' ? 'JSON' : 'text'}.`);
       text.value = next;
-      current = name;
+      [current, untouched, bytesNow] = [name, text.value, now];
       names.mark(name);
       wrong.replaceChildren();
     } catch (error) {
@@ -89,8 +94,8 @@ function editor(answer, data, format, done) {
   async function save(event) {
     event.preventDefault();
     try {
-      const wish = { action: 'set', version: answer.stat.version, data: toBase64(bytesOf(text.value, current, data)) };
-      const result = await change(answer.path, wish);
+      const { version, czxid } = answer.stat;
+      const result = await change(answer.path, { action: 'set', version, czxid, data: toBase64(read()) });
       if (!result.error) {
         done('Saved.');
         return;
@@ -106,10 +111,10 @@ function editor(answer, data, format, done) {
       el('button', { type: 'submit', text: 'Save' }))) };
 }
 
-function dataCard(answer, reload) {
+function dataCard(answer, done) {
   const data = fromBase64(answer.data);
-  const all = readings(data);
   const isCut = answer.data_length > MOST_BYTES;
+  const all = readings(isCut ? withoutSplitEnd(data) : data);
   const shown = el('pre', { tabindex: '0', 'aria-label': 'Data' });
   let format = Object.keys(all)[0];
   const names = formats(Object.keys(all), (name) => {
@@ -122,16 +127,17 @@ function dataCard(answer, reload) {
   const body = el('div', {}, answer.data_length === 0 ? el('p', { class: 'hint', text: 'Empty.' })
     : [names.element, shown]);
   const edit = el('button', { type: 'button', class: 'quiet end', text: 'Edit', onclick: () => {
-    const open = editor(answer, data, answer.data_length === 0 ? 'Text' : format, reload);
+    const open = editor({ ...answer }, data, answer.data_length === 0 ? 'Text' : format, done);
     body.replaceChildren(open.element);
     edit.hidden = true;
-    document.getElementById('said').replaceChildren();
+    document.querySelector('.notice').replaceChildren();
     open.text.focus();
   } });
   return el('section', { class: 'card' },
     el('div', { class: 'row' }, el('h3', { text: 'Data' }), el('span', { class: 'hint',
       text: isCut ? `${bytes(answer.data_length)}, the first 64 KiB are shown` : bytes(answer.data_length) }),
-    isCut ? el('span', { class: 'hint end', text: `Too long to edit here: coord edit ${answer.path}` }) : edit), body);
+    isCut ? el('span', { class: 'hint end', text: `Too long to edit here: coord edit ${answer.path}` })
+      : host.isReadOnly ? null : edit), body);
 }
 
 function stat(of) {
@@ -146,75 +152,108 @@ function stat(of) {
 
 const CLUSTER_DATA = /^(\/orleans|\/zookeeper\/(orleans|quota|config\/grid(-status)?))(\/|$)/;
 
-/** The view. It reads each znode once, so that the text does not change while somebody reads it. */
+// A part of the view. It is drawn again only when what it shows has changed, and never while its editor is open.
+function part() {
+  const element = el('div', { class: 'part', hidden: true, oninput: ({ target }) => {
+    target.form?.setAttribute('data-unsaved', '');
+  } });
+  let shown = null;
+  return {
+    element,
+    show(facts, draw) {
+      if (shown === JSON.stringify(facts) || element.querySelector('form')) return;
+      shown = JSON.stringify(facts);
+      element.replaceChildren(draw() ?? '');
+      element.hidden = element.childElementCount === 0;
+    },
+    close() {
+      shown = null;
+      element.querySelector('form')?.remove();
+    },
+  };
+}
+
+/** The view. */
 export function tree(main, { path, state }) {
   const field = el('input', { id: 'goto', value: path, spellcheck: 'false', autocapitalize: 'off' });
-  const said = el('div', { id: 'said', role: 'status' });
+  const said = notice();
   const body = el('div', { class: 'columns' });
-  const say = (text) => said.replaceChildren(text ? el('p', { class: 'fine', text: `✓ ${text}` }) : '');
-  const remove = (answer) => ask(`Delete ${path}?`, 'Its data cannot be restored.', 'Delete it', 'Keep it',
+  const remove = ({ version, czxid }) => ask(`Delete ${path}?`, 'Its data cannot be restored.', 'Delete it', 'Keep it',
     async () => {
-      const result = await change(path, { action: 'delete', version: answer.stat.version })
+      const result = await change(path, { action: 'delete', version, czxid })
         .catch((reason) => ({ error: reason.message }));
       if (result.error) {
-        said.replaceChildren(problem(result.error));
+        said.wrong(result.error);
       } else {
         forget();
+        [data, acl].forEach((one) => one.close());
         location.hash = to(parentOf(path));
       }
     });
 
-  const own = el('div');
+  const [trouble, family, data, facts, acl, removal] = Array.from({ length: 6 }, part);
   const parent = path === '/' || !path.startsWith('/') ? null : parentOf(path);
   const before = kept.who === who() ? kept.lists : [];
   const siblings = parent === null ? null
     : before.find((one) => one.path === parent && one.isUsed) ?? new Names(parent);
-  kept = { who: who(), lists: siblings ? [siblings] : [] };
+  const children = new Names(path);
+  kept = { who: who(), lists: [siblings, children].filter((list) => list !== null) };
   body.classList.toggle('alone', siblings === null);
-  body.append(own);
+  body.append(el('div', {},
+    CLUSTER_DATA.test(path) ? problem('This is the cluster\'s own data. A change can break the cluster.') : null,
+    [trouble, family, data, facts, acl, removal].map((one) => one.element)));
   if (siblings) {
     body.append(el('nav', { class: 'card', id: 'siblings', 'aria-label': 'Siblings' },
       el('h3', {}, 'In ', el('a', { class: 'path', href: to(parent), text: parent })), siblings.element));
   }
 
-  async function load(news = '') {
+  const closing = (one) => async (news) => {
+    one.close();
+    // If this fails, the next regular refresh says why.
+    await load().catch(() => {});
+    if (news) said.fine(news);
+    else said.clear();
+  };
+
+  let round = 0;
+  let listedAt = null;
+  async function load() {
+    round += 1;
+    const mine = round;
     const answer = await get('znode', { path });
-    if (!body.isConnected) return;
+    if (!body.isConnected || mine !== round) return;
     state.textContent = '';
-    say(news);
-    const children = answer.stat?.children > 0 && !answer.error ? new Names(path) : null;
-    kept.lists = [siblings, children].filter((list) => list !== null);
-    const canDelete = path !== '/' && !path.startsWith('/zookeeper') && answer.stat?.children === 0;
-    own.replaceChildren(...(!answer.stat ? [problem(`${path}: ${answer.error}`)] : [
-      CLUSTER_DATA.test(path) ? problem('This is the cluster\'s own data. A change can break the cluster.') : null,
-      answer.error ? problem(answer.error) : childrenCard(answer, children),
-      answer.data === undefined ? null : dataCard(answer, load), stat(answer.stat), aclCard(answer, load),
-      canDelete ? el('button', { type: 'button', class: 'danger', text: 'Delete this znode',
-        onclick: () => remove(answer) }) : null,
-    ]).filter((part) => part !== null));
-    if (siblings) {
-      siblings.current = answer.stat ? path.slice(path.lastIndexOf('/') + 1) : null;
+    const of = answer.stat;
+    const isReadable = !answer.error;
+    const canDelete = !host.isReadOnly && !/^\/(zookeeper(\/|$)|$)/.test(path) && of?.children === 0;
+    trouble.show(answer.error, () => (isReadable ? null : problem(of ? answer.error : `${path}: ${answer.error}`)));
+    family.show([isReadable, of?.children, of?.kind],
+      () => (isReadable ? childrenCard(answer, of.children > 0 ? children : null) : null));
+    data.show([isReadable, of?.mzxid], () => (isReadable ? dataCard(answer, closing(data)) : null));
+    facts.show([of], () => of && stat(of));
+    acl.show([answer.acl, of?.aversion, of?.czxid], () => aclCard(answer, closing(acl)));
+    removal.show([canDelete, of?.mzxid], () => (canDelete
+      ? el('button', { type: 'button', class: 'danger', text: 'Delete this znode', onclick: () => remove(of) }) : null));
+
+    // A list that the reader has filtered or extended keeps its place.
+    const isFirst = listedAt === null;
+    if (siblings && isFirst) {
+      siblings.current = of ? path.slice(path.lastIndexOf('/') + 1) : null;
       if (siblings.isUsed) siblings.draw();
       else siblings.load(true);
     }
-    await children?.load(true);
+    if (isReadable && of.children > 0 && listedAt !== of.pzxid && !children.isUsed) children.load(true);
+    listedAt = of?.pzxid ?? '';
+    kept.lists.filter((list) => list.hasFailed).forEach((list) => list.load(true));
   }
 
-  let loaded = false;
   main.append(el('h2', { text: 'Tree' }), el('form', { class: 'goto',
     onsubmit: (event) => {
       event.preventDefault();
-      const wanted = field.value.trim() || '/';
       forget();
-      if (wanted === path) load();
-      else location.hash = to(wanted);
+      location.hash = to(field.value.trim() || '/');
     },
   }, el('label', { for: 'goto', text: 'Path' }), field, el('button', { type: 'submit', text: 'Open' })),
-  crumbs(path), said, body);
-  return {
-    async refresh() {
-      if (!loaded) await load();
-      loaded = true;
-    },
-  };
+  crumbs(path), said.element, body);
+  return { refresh: load, isUnsaved: () => body.querySelector('form[data-unsaved]') !== null };
 }

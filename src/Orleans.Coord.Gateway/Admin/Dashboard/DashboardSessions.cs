@@ -5,8 +5,8 @@ namespace Orleans.Coord.Gateway;
 /// <summary>The sessions: where their clients are, what they own and what they watch.</summary>
 internal static class DashboardSessions
 {
-    /// <summary>The answer to the page.</summary>
-    public static JsonObject Compose(ServerStatistics? server, ConnectionTable connections)
+    /// <summary>The answer to the page. It has the session with the wanted id, however many there are.</summary>
+    public static JsonObject Compose(ServerStatistics? server, ConnectionTable connections, string wanted)
     {
         if (server is null)
         {
@@ -27,7 +27,7 @@ internal static class DashboardSessions
         {
             ClientConnection? client = clients.GetValueOrDefault(session.Id);
             JsonObject answer = DashboardJson.Session(
-                session.Id, client?.RemoteEndPoint.ToString(),
+                session.Id, client is null ? null : DashboardJson.Origin(client.RemoteEndPoint.ToString()),
                 client?.Statistics.Established.ToUnixTimeMilliseconds(), session.TimeoutMs, client?.Statistics.Received,
                 session.Ephemerals, [.. watches[session.Id]]);
             answer["local"] = local.Contains(session.Id);
@@ -39,7 +39,8 @@ internal static class DashboardSessions
             ["total"] = all.Length,
             ["incomplete"] = server.IsCutShort,
             ["sessions"] = new JsonArray([.. all
-                .OrderByDescending(session => clients.ContainsKey(session.Id)).ThenBy(static session => session.Id)
+                .OrderByDescending(session => DashboardJson.Hex(session.Id) == wanted)
+                .ThenByDescending(session => clients.ContainsKey(session.Id)).ThenBy(static session => session.Id)
                 .Take(DashboardJson.MaxSessions).Select(session => (JsonNode)Describe(session))]),
             ["error"] = null,
         };

@@ -34,8 +34,36 @@ internal sealed class TreeWriter(ICoordFrontend frontend, ClientBudgets budgets,
 
         (CoordErrorCode code, byte[] body) =
             await OneWrite.SendAsync(frontend, budgets, IPAddress.Parse(caller.Address), [], frames);
+        if (code == CoordErrorCode.Ok && change.Action is (ZnodeAction.Set or ZnodeAction.Delete))
+        {
+            return (CodeOfMulti(body), change.Path);
+        }
+
         bool isNamed = code == CoordErrorCode.Ok && change.Action == ZnodeAction.Create;
         return (code, isNamed ? Encoding.UTF8.GetString(new JuteReader(body).ReadBuffer()) : change.Path);
+    }
+
+    // A multi of two steps, whose first compares the znode's stat.
+    private static void AddIfSeen(JuteWriter frames, ZnodeChange change, OpCode operation, Action<JuteWriter> write) =>
+        OneWrite.Add(frames, OneWrite.Xid, OpCode.Multi, body =>
+        {
+            MultiHeader.Write(body, OpCode.CheckStat, done: false);
+            new CheckStatRequest
+            {
+                Path = Encoding.UTF8.GetBytes(change.Path), Version = change.Version, Expected = change.Seen,
+            }.Write(body);
+            MultiHeader.Write(body, operation, done: false);
+            write(body);
+            MultiHeader.Write(body, OpCode.Error, done: true);
+        });
+
+    // A check's result has no body. If the write has failed, the check before it counts as undone, with the code Ok.
+    private static CoordErrorCode CodeOfMulti(byte[] body)
+    {
+        var results = new JuteReader(body);
+        MultiHeader.ReadResult(ref results, out CoordErrorCode check);
+        MultiHeader.ReadResult(ref results, out CoordErrorCode write);
+        return check == CoordErrorCode.Ok ? write : check;
     }
 
     private static JuteWriter Encode(TreeCaller caller, ZnodeChange change)
@@ -60,7 +88,7 @@ internal sealed class TreeWriter(ICoordFrontend frontend, ClientBudgets budgets,
                     body, create, change.Path, change.Data, change.Acl, change.Mode, change.TtlMs));
                 break;
             case ZnodeAction.Set:
-                OneWrite.Add(frames, OneWrite.Xid, OpCode.SetData, body => SetDataRequest.Write(
+                AddIfSeen(frames, change, OpCode.SetData, body => SetDataRequest.Write(
                     body, change.Path, change.Data, change.Version));
                 break;
             case ZnodeAction.List:
@@ -68,7 +96,7 @@ internal sealed class TreeWriter(ICoordFrontend frontend, ClientBudgets budgets,
                     body, change.Path, change.Acl, change.Version));
                 break;
             case ZnodeAction.Delete:
-                OneWrite.Add(frames, OneWrite.Xid, OpCode.Delete, body => NumberedPathRequest.Write(
+                AddIfSeen(frames, change, OpCode.Delete, body => NumberedPathRequest.Write(
                     body, change.Path, change.Version));
                 break;
         }

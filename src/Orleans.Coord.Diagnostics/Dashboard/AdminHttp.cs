@@ -4,9 +4,9 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Diagnostics;
 
-/// <summary>The forms of the admin port's answers.</summary>
+/// <summary>The forms of the answers of the admin port and the dashboard.</summary>
 internal static class AdminHttp
 {
     private static readonly JsonWriterOptions _indented = new() { Indented = true };

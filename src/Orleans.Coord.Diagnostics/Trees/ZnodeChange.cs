@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
@@ -19,7 +20,7 @@ internal enum ZnodeAction
     Delete,
 }
 
-/// <summary>A change that the dashboard's page asks for.</summary>
+/// <summary>A change that the dashboard's page or a command asks for.</summary>
 /// <param name="Action">What to do.</param>
 /// <param name="Path">The znode's path.</param>
 /// <param name="Version">The version that the reader saw; a znode with another one is not changed.</param>
@@ -31,6 +32,15 @@ internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
     private const int Container = 4;
     private const int WithTtl = 5;
     private const int SequentialWithTtl = 6;
+
+    /// <summary>
+    /// The czxid of the znode that the reader saw; null for any. A znode that was deleted and created again has
+    /// another one, but may have the same version.
+    /// </summary>
+    public long? Czxid { get; init; }
+
+    /// <summary>What the znode's stat must be. A field with −1 may have any value.</summary>
+    public Stat Seen => new(Czxid ?? -1, -1, -1, -1, Version, -1, -1, -1, -1, -1, -1);
 
     /// <summary>New data.</summary>
     public byte[] Data { get; init; } = [];
@@ -63,6 +73,9 @@ internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
 
             return new(action, path, (int?)wish["version"] ?? -1)
             {
+                Czxid = (string?)wish["czxid"] is { } hex
+                    ? long.Parse(hex.AsSpan("0x".Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
+                    : null,
                 Data = Convert.FromBase64String((string?)wish["data"] ?? ""),
                 Mode = mode,
                 TtlMs = (long?)wish["ttl_ms"] ?? -1,
@@ -70,7 +83,8 @@ internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
             };
         }
         catch (Exception e)
-            when (e is JsonException or FormatException or InvalidOperationException or ArgumentException)
+            when (e is JsonException or FormatException or InvalidOperationException or ArgumentException
+                or OverflowException)
         {
             // JsonNode throws ArgumentException if an object has the same field twice.
             return null;

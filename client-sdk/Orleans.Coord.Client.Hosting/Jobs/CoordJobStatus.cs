@@ -1,0 +1,159 @@
+namespace Orleans.Coord.Client.Hosting;
+
+/// <summary>How a run of a job has ended, if it has.</summary>
+public enum CoordJobOutcome
+{
+    /// <summary>It is under way.</summary>
+    Running = 0,
+
+    /// <summary>It returned before its token was cancelled, or it called <c>CompleteAsync</c>.</summary>
+    Succeeded = 1,
+
+    /// <summary>It threw or ran out of time, and another attempt follows.</summary>
+    Retrying = 2,
+
+    /// <summary>It was the last attempt of its occurrence, and did not succeed.</summary>
+    Failed = 3,
+
+    /// <summary>Its host stopped, died or lost its session, and another attempt follows.</summary>
+    Interrupted = 4,
+
+    /// <summary>It was interrupted, and <see cref="CoordJobOptions.AtMostOnce"/> forbids another attempt.</summary>
+    Abandoned = 5,
+}
+
+/// <summary>A job, as it was when it was read.</summary>
+public sealed class CoordJobStatus
+{
+    // The clocks of two machines may differ by that much, and a new runner needs time to take over.
+    private static readonly TimeSpan Tolerance = TimeSpan.FromMinutes(1);
+
+    internal CoordJobStatus(string name, JobState state, int hosts, DateTimeOffset now)
+    {
+        (Name, State, Hosts) = (name, state, hosts);
+        Runs = state.Last is not { } last ? [] :
+        [
+            new(last, isAlive: hosts > 0),
+            .. (state.Earlier ?? []).Select(static run => new CoordJobRunStatus(run, isAlive: false)),
+        ];
+        if (state.Last is { IsUnderWay: true } running)
+        {
+            IsOverdue = hosts == 0 ? state.Paused is null : now - running.Deadline > Tolerance;
+        }
+        else
+        {
+            IsOverdue = now - NextRunAt > Tolerance;
+        }
+    }
+
+    /// <summary>Its name: that of its class, or <see cref="CoordJobOptions.Name"/>.</summary>
+    public string Name { get; }
+
+    /// <summary>Its cron expression.</summary>
+    public string Schedule => State.Schedule;
+
+    /// <summary>The schedule's time zone.</summary>
+    public string TimeZone => State.TimeZone;
+
+    /// <summary>How many processes have the job. Without any it does not run.</summary>
+    public int Hosts { get; }
+
+    /// <summary>When the next run is due; null while one is under way, or the job is paused.</summary>
+    public DateTimeOffset? NextRunAt => State.Requested?.At ?? (IsPaused ? null : State.Next);
+
+    /// <summary>Whether it is paused.</summary>
+    public bool IsPaused => State.Paused is not null;
+
+    /// <summary>Who has paused it; null if it is not paused.</summary>
+    public string? PausedBy => State.Paused?.By;
+
+    /// <summary>When it was paused; null if it is not.</summary>
+    public DateTimeOffset? PausedAt => State.Paused?.At;
+
+    /// <summary>Who has asked for a run that has not begun yet; null if nobody has.</summary>
+    public string? RequestedBy => State.Requested?.By;
+
+    /// <summary>Whether its newest occurrence that has ended did not succeed. The next success ends this.</summary>
+    public bool HasFailed => State.HasFailed;
+
+    /// <summary>
+    /// Whether a run is more than a minute late, or still under way a minute after its
+    /// <see cref="CoordJobOptions.Timeout"/>, or was interrupted and no host is left to repeat it.
+    /// </summary>
+    public bool IsOverdue { get; }
+
+    /// <summary>Its last ten runs, the newest first. The newest failure is among them, however old it is.</summary>
+    public IReadOnlyList<CoordJobRunStatus> Runs { get; }
+
+    internal JobState State { get; }
+
+    /// <summary>What is wrong with it, in a sentence; null if it has not failed and is not overdue.</summary>
+    internal string? Problem
+    {
+        get
+        {
+            if (IsOverdue)
+            {
+                string why = Hosts == 0 ? "no host has it"
+                    : State.Last is { IsUnderWay: true } run ? $"its run on {run.Runner} ignores its Timeout"
+                    : "its hosts do not begin it, and their logs say why";
+                return $"The job {Name} is overdue: {why}.";
+            }
+
+            if (!HasFailed)
+            {
+                return null;
+            }
+
+            CoordJobRunStatus? failure = Runs.FirstOrDefault(
+                static run => run.Outcome is CoordJobOutcome.Failed or CoordJobOutcome.Abandoned);
+            return $"The job {Name} has failed: {failure?.Error?.TrimEnd('.') ?? "its run was interrupted"}.";
+        }
+    }
+}
+
+/// <summary>One of a job's last runs.</summary>
+public sealed class CoordJobRunStatus
+{
+    private readonly JobRecord _run;
+
+    internal CoordJobRunStatus(JobRecord run, bool isAlive)
+    {
+        _run = run;
+        Outcome = run.Outcome switch
+        {
+            JobOutcomes.Running => run.IsUnderWay && isAlive ? CoordJobOutcome.Running : CoordJobOutcome.Interrupted,
+            JobOutcomes.Succeeded => CoordJobOutcome.Succeeded,
+            JobOutcomes.Retrying => CoordJobOutcome.Retrying,
+            JobOutcomes.Abandoned => CoordJobOutcome.Abandoned,
+            _ => CoordJobOutcome.Failed,
+        };
+    }
+
+    /// <summary>The occurrence: when the schedule wanted this run, or when somebody asked for it.</summary>
+    public DateTimeOffset ScheduledFor => _run.ScheduledFor;
+
+    /// <summary>Which run of this occurrence it is, from 1.</summary>
+    public int Attempt => _run.Attempt;
+
+    /// <summary>The machine and the process that ran it.</summary>
+    public string Runner => _run.Runner;
+
+    /// <summary>Who asked for it; null if the schedule did.</summary>
+    public string? RequestedBy => _run.RequestedBy;
+
+    /// <summary>When it began.</summary>
+    public DateTimeOffset StartedAt => _run.StartedAt;
+
+    /// <summary>When it ended, or was found interrupted; null before that.</summary>
+    public DateTimeOffset? EndedAt => _run.EndedAt;
+
+    /// <summary>How it ended.</summary>
+    public CoordJobOutcome Outcome { get; }
+
+    /// <summary>The first 500 characters of its exception's type and message; null if it had none.</summary>
+    public string? Error => _run.Error;
+
+    /// <summary>The outcome, as commands, pages and metrics write it.</summary>
+    internal string OutcomeText => Outcome == CoordJobOutcome.Interrupted ? "interrupted" : _run.Outcome;
+}

@@ -1,0 +1,49 @@
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Http;
+
+namespace Orleans.Coord.Diagnostics;
+
+/// <summary>
+/// What differs among those who serve the <see cref="DashboardEndpoints"/>: a silo's admin port, the command
+/// <c>coord dashboard</c>, and an application.
+/// </summary>
+internal abstract class DashboardHost
+{
+    /// <summary>Whether it is an application, which has a login of its own and no reports of the servers.</summary>
+    public virtual bool IsApplication => false;
+
+    /// <summary>Whether all changes are refused.</summary>
+    public virtual bool IsReadOnly => false;
+
+    /// <summary>The most JSON that a change of a znode may have.</summary>
+    public virtual long MaxChangeBytes => 2L * CoordLimits.DefaultMaxFrameBytes;
+
+    /// <summary>The answers that do not come from the tree, by the names of their endpoints.</summary>
+    public abstract IEnumerable<(string Name, Func<HttpContext, Task<JsonObject>> Compose)> Reports { get; }
+
+    /// <summary>The tree with the caller's permissions.</summary>
+    public abstract TreeAccess TreeOf(HttpContext context);
+
+    /// <summary>The caller's name, which a job keeps with a pause or a run.</summary>
+    public abstract string NameOf(HttpContext context);
+
+    /// <summary>Why a request is refused, with the status; null if it is not.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="isFile">Whether it asks for a file of the page, which has no data.</param>
+    public virtual (int Status, string Reason)? Refuse(HttpContext context, bool isFile) => null;
+
+    /// <summary>Composes and sends the answer to a read.</summary>
+    public virtual async Task SendAsync(HttpContext context, string name, Func<Task<JsonObject>> compose) =>
+        await context.WriteJsonAsync(await compose());
+
+    /// <summary>The servers' problems, which explain a write that they have refused without a reason.</summary>
+    public virtual Task<IEnumerable<HealthProblem>> FindProblemsAsync() =>
+        Task.FromResult<IEnumerable<HealthProblem>>([]);
+
+    /// <summary>The text of an exception that means that no server answers; null for any other exception.</summary>
+    public virtual string? DescribeOutage(Exception error) => (error as CoordException)?.Code
+        is CoordErrorCode.ConnectionLoss or CoordErrorCode.OperationTimeout or CoordErrorCode.SessionExpired
+        or CoordErrorCode.NotReadOnly
+            ? error.Message
+            : null;
+}

@@ -1,0 +1,221 @@
+using System.Net;
+using System.Security.Claims;
+using System.Text.Json.Nodes;
+using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Orleans.Coord.Client.Hosting;
+using Orleans.Coord.Diagnostics;
+using Orleans.Coord.Testing;
+
+namespace Application.Tests;
+
+/// <summary><c>MapCoordDashboard</c>: whom it answers, and what an operator does there in each way to run.</summary>
+public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
+{
+    private const string JobPath = "/scheduled-jobs/Failing";
+
+    private readonly Stack<IAsyncDisposable> _started = new();
+    private readonly HttpClient _http = new(new SocketsHttpHandler { AllowAutoRedirect = false, UseProxy = false })
+    {
+        Timeout = Eventually.Patience,
+    };
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async ValueTask DisposeAsync()
+    {
+        _http.Dispose();
+        while (_started.TryPop(out IAsyncDisposable? last))
+        {
+            await ((last as WebApplication)?.StopAsync() ?? Task.CompletedTask);
+            await last.DisposeAsync();
+        }
+    }
+
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
+    [Theory]
+    [InlineData("service")]
+    [InlineData("disks")]
+    [InlineData("store")]
+    public async Task An_operator_frees_a_lock_and_steers_a_job(string way)
+    {
+        CoordDataSource coord = await StartAsync(way);
+        await ServeAsync(coord, services: static all => all.AddCoordJob<Failing>("@yearly", job => job.Retries = 0));
+        await using CoordHandle stuck = await coord.CreateLock("/locks/a").AcquireAsync();
+        Task<CoordHandle> waiting = coord.CreateLock("/locks/a").AcquireAsync();
+        JsonNode holder = (await AskAsync("locks?path=/locks")).Body["locks"]![0]!["holders"]![0]!;
+        Assert.Equal(($"{stuck.FencingToken}", true), ((string)holder["token"]!, (bool)holder["notices"]!));
+
+        string free = $$"""{"action": "delete", "czxid": "0x{{stuck.FencingToken:x}}"}""";
+        Assert.Equal("Ok", (string?)(await AskAsync($"znode?path={stuck.Path}", free)).Body["code"]);
+        await using CoordHandle next = await waiting.Soon();
+        await Eventually.TrueAsync(() => stuck.HandleLostToken.IsCancellationRequested, "the holder is told");
+        Assert.Equal("BadVersion", (string?)(await AskAsync($"znode?path={next.Path}", free)).Body["code"]);
+        Assert.True(next.IsHeld);
+
+        await Eventually.TrueAsync(async () => (await AskAsync("jobs")).Body["jobs"]!.AsArray().Count == 1, "the job");
+        Assert.True((bool)(await AskAsync($"job?path={JobPath}&action=pause", "")).Body["done"]!);
+        Assert.True((bool)(await AskAsync($"job?path={JobPath}&action=run", "")).Body["done"]!);
+        await Eventually.TrueAsync(
+            async () => (await AskAsync("overview")).Body["warnings"]!.AsArray() is [var one]
+                && (string?)one == "The job Failing has failed: IOException: Full.",
+            "the failure");
+        Assert.True((await new CoordJobs(coord).GetAsync(nameof(Failing)))!.IsPaused);
+    }
+
+    [Fact]
+    public async Task Without_a_policy_it_refuses_proxies_other_host_names_and_other_sites()
+    {
+        await ServeAsync(await StartAsync("service"));
+        int port = _http.BaseAddress!.Port;
+        Assert.Equal(HttpStatusCode.OK, (await AskAsync("jobs", header: ("Host", $"localhost:{port}"))).Status);
+        (string, string)[] foreign =
+        [
+            ("Host", $"shop.example:{port}"), ("Host", "localhost"), ("X-Forwarded-For", "127.0.0.1"),
+            ("X-Forwarded-Proto", "https"), ("Forwarded", "for=127.0.0.1"), ("Via", "1.1 proxy"),
+            ("Sec-Fetch-Site", "cross-site"), ("Sec-Fetch-Site", "same-site"),
+        ];
+        foreach ((string, string) header in foreign)
+        {
+            Assert.Equal((header, HttpStatusCode.Forbidden), (header, (await AskAsync("jobs", header: header)).Status));
+        }
+
+        // A form on another site's page cannot add a header.
+        using var form = new StringContent("""{"action": "create"}""");
+        using HttpResponseMessage posted = await _http.PostAsync(new Uri("znode?path=/a", UriKind.Relative), form);
+        Assert.Equal(HttpStatusCode.Forbidden, posted.StatusCode);
+
+        using var ofNginx = new HttpRequestMessage(HttpMethod.Get, "jobs") { Version = HttpVersion.Version10 };
+        using HttpResponseMessage proxied = await _http.SendAsync(ofNginx);
+        Assert.Equal(HttpStatusCode.Forbidden, proxied.StatusCode);
+    }
+
+    [Fact]
+    public async Task Without_a_policy_it_refuses_another_machine()
+    {
+        await ServeAsync(await StartAsync("service"), caller: IPAddress.Parse("192.0.2.1"));
+        (HttpStatusCode status, JsonNode body) = await AskAsync("jobs");
+        Assert.Equal(HttpStatusCode.Forbidden, status);
+        Assert.Contains("RequireAuthorization", (string?)body["error"], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task With_a_policy_the_application_decides_and_read_only_refuses_changes()
+    {
+        CoordDataSource coord = await StartAsync("service");
+        await ServeAsync(coord, "support", IPAddress.Parse("192.0.2.1"), static options => options.ReadOnly = true);
+        Assert.Equal(HttpStatusCode.Unauthorized, (await AskAsync("jobs")).Status);
+        Assert.Equal(HttpStatusCode.Forbidden, (await AskAsync("jobs", header: ("Role", "customer"))).Status);
+        Assert.Equal(HttpStatusCode.OK, (await AskAsync("jobs", header: ("Role", "support"))).Status);
+        foreach (string change in (string[])["znode?path=/a", $"job?path={JobPath}&action=pause"])
+        {
+            JsonNode answer = (await AskAsync(change, """{"action": "create"}""", ("Role", "support"))).Body;
+            Assert.Equal("This dashboard is read-only.", (string?)answer["error"]);
+        }
+
+        Assert.Null(await (await coord.GetAsync()).ExistsAsync("/a"));
+    }
+
+    private T Started<T>(T part) where T : IAsyncDisposable
+    {
+        _started.Push(part);
+        return part;
+    }
+
+    private async Task<CoordDataSource> StartAsync(string way)
+    {
+        if (way == "store")
+        {
+            StoreCluster cluster = Started(new StoreCluster(new SharedStore()));
+            await cluster.StartAsync();
+            await cluster.OwnerAsync();
+            return StoreCluster.SourceOf(await cluster.StartAsync());
+        }
+
+        if (way == "disks")
+        {
+            OwnCluster cluster = Started(new OwnCluster());
+            return (await cluster.StartAsync(silo => silo.UseCoordCluster(cluster.Member)))
+                .Services.GetRequiredService<CoordDataSource>();
+        }
+
+        var options = new CoordClientOptions
+        {
+            ConnectionString = Started(await CoordTestServer.StartAsync()).ConnectionString,
+        };
+        StoreCluster.Patient(options);
+        return Started(new CoordDataSource(options));
+    }
+
+    private async Task ServeAsync(
+        CoordDataSource coord, string? role = null, IPAddress? caller = null,
+        Action<CoordDashboardOptions>? options = null, Action<IServiceCollection>? services = null)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        builder.Services.AddSingleton(coord).AddRouting().AddAuthorization()
+            .AddAuthenticationCore(static login => login.AddScheme<RoleHeader>(login.DefaultScheme = "role", null));
+        services?.Invoke(builder.Services);
+        WebApplication app = Started(builder.Build());
+        app.Use((context, next) =>
+        {
+            context.Connection.RemoteIpAddress = caller ?? context.Connection.RemoteIpAddress;
+            return next(context);
+        });
+        IEndpointConventionBuilder dashboard = app.MapCoordDashboard(configure: options);
+        if (role is not null)
+        {
+            dashboard.RequireAuthorization(policy => policy.RequireRole(role));
+        }
+
+        await app.StartAsync().Soon();
+        _http.BaseAddress = new Uri(app.Urls.Single() + "/coord/api/");
+    }
+
+    private async Task<(HttpStatusCode Status, JsonNode Body)> AskAsync(
+        string address, string? post = null, (string Name, string Value)? header = null)
+    {
+        using var request = new HttpRequestMessage(post is null ? HttpMethod.Get : HttpMethod.Post, address);
+        request.Content = post is null ? null : new StringContent(post);
+        request.Headers.Add("X-Requested-With", "test");
+        if (header is var (name, value))
+        {
+            request.Headers.Add(name, value);
+        }
+
+        using HttpResponseMessage answer = await _http.SendAsync(request);
+        string text = await answer.Content.ReadAsStringAsync();
+        return (answer.StatusCode, JsonNode.Parse(text.Length == 0 ? "{}" : text)!);
+    }
+
+    internal sealed class Failing : ICoordJob
+    {
+        public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) => throw new IOException("Full");
+    }
+
+    internal sealed class RoleHeader : IAuthenticationHandler
+    {
+        private HttpContext _context = null!;
+
+        public Task InitializeAsync(AuthenticationScheme scheme, HttpContext context)
+        {
+            _context = context;
+            return Task.CompletedTask;
+        }
+
+        public Task<AuthenticateResult> AuthenticateAsync() => Task.FromResult(
+            _context.Request.Headers["Role"] is [{ } role]
+                ? AuthenticateResult.Success(
+                    new(new(new ClaimsIdentity([new Claim(ClaimTypes.Role, role)], "role")), "role"))
+                : AuthenticateResult.NoResult());
+
+        public Task ChallengeAsync(AuthenticationProperties? properties) =>
+            Results.Unauthorized().ExecuteAsync(_context);
+
+        public Task ForbidAsync(AuthenticationProperties? properties) =>
+            Results.StatusCode(StatusCodes.Status403Forbidden).ExecuteAsync(_context);
+    }
+}

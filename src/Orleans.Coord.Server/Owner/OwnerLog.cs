@@ -50,4 +50,10 @@ internal static partial class OwnerLog
         "This silo no longer follows the owner of the log, and continues without locks. Restart the silo, and please "
         + "report this with the exception")]
     public static partial void Failed(ILogger logger, Exception error);
+
+    [LoggerMessage(
+        1449, LogLevel.Warning,
+        "This silo's clock is {Seconds} s {Direction} the time of the log. The log keeps its time, so that no lease is "
+        + "cut short. Set this machine's clock. If that clock is right, stop all silos, and start them again")]
+    public static partial void ClockFarOff(ILogger logger, long seconds, string direction);
 }

@@ -5,6 +5,7 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Owner;
+using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tree;
@@ -31,6 +32,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     private readonly ILogger _logger;
     private readonly OwnerNote _own;
     private readonly Ownership _ownership;
+    private readonly OwnerClock _clock = new();
     private readonly SemaphoreSlim _doubts = new(0);
     private readonly TaskCompletionSource _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile OwnerRoute _route;
@@ -79,9 +81,11 @@ internal sealed class OwnerSilo : IOwnerSilo
     {
         OwnerTerm? serving = _serving;
         HeadMark newest = serving?.Written ?? _memory.Newest;
+        TurnTime now = ReplicaPump.Now();
         return new(
             serving is null ? 0 : newest.Epoch, serving?.QuietMs ?? 0, newest.Epoch, newest.Sequence, _own.Level,
-            serving?.IsFull == true, serving is null ? _memory.ServedEpoch : newest.Epoch);
+            serving?.IsFull == true, serving is null ? _memory.ServedEpoch : newest.Epoch, now.WallMs,
+            _clock.KnownMs(now));
     }
 
     public bool TryServe(long epoch, CarriedClient client)
@@ -208,6 +212,11 @@ internal sealed class OwnerSilo : IOwnerSilo
         bool serves = report?.ServedEpoch == route.Epoch;
         if (serves)
         {
+            if (report!.LogTimeMs is long timeMs)
+            {
+                _clock.Follow(timeMs, ReplicaPump.Now());
+            }
+
             _answered.TrySetResult();
         }
         else
@@ -242,6 +251,10 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
         while (!all.IsCompleted && !_ownership.HasHeardEnough(Answers()));
 
+        _clock.Heard(
+            [.. calls.Where(static call => call is { IsCompletedSuccessfully: true, Result.WallMs: not null })
+                .Select(static call => (call.Result!.WallMs!.Value, call.Result.LogTimeMs))],
+            ReplicaPump.Now());
         return _ownership.Asked(Answers());
 
         // A call that fails without a time-out has met a process that is gone, or a silo without this log.
@@ -256,7 +269,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     private async Task<OwnershipStep> OwnAsync(ApplicationStore store, CancellationToken stop)
     {
         long began = Environment.TickCount64;
-        var term = new OwnerTerm(store.NewDisk(_ownership.Claim), _ownership.Claim);
+        var term = new OwnerTerm(store.NewDisk(_ownership.Claim), _ownership.Claim, _clock);
         Exception? failure = null;
         try
         {
@@ -313,6 +326,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         OwnerLog.Serves(_logger, epoch, znodes, Environment.TickCount64 - began);
         _answered.TrySetResult();
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        OwnerClockWatch.RunAsync(_clock, Self, _membership, _grains, _logger, over.Token).Ignore();
         Task<byte> raising = NextLevelAsync(level, over.Token);
         Task<Exception> failure = Task.WhenAny(term.Failure, term.FindHangAsync(over.Token)).Unwrap();
         bool hasFailed = await Task.WhenAny(failure, raising) == failure;

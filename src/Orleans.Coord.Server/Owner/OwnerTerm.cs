@@ -12,7 +12,8 @@ namespace Orleans.Coord.Server.Owner;
 /// </summary>
 /// <param name="disk">Not claimed yet.</param>
 /// <param name="note">What the claim writes.</param>
-internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note) : IAsyncDisposable
+/// <param name="clock">The log's time.</param>
+internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, OwnerClock clock) : IAsyncDisposable
 {
     // The data must be found again under any ClusterId.
     private const string Folder = "/coord";
@@ -75,7 +76,8 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note) : IAsyncDisposa
         }
 
         Silo = await OnOwnThread(() => RunningSilo.Open(
-            settings with { FeatureLevel = note.Level }, links: null, loggers, storage, new() { IsEmbedded = true }));
+            settings with { FeatureLevel = note.Level }, links: null, loggers, storage,
+            new() { IsEmbedded = true, OwnerClock = clock }));
         Silo.Replica.Pump.Inspect(static replica => replica.Reachable(true));
         return await Task.WhenAny(Silo.Replica.Pump.Serving, Failure).WaitAsync(stop) == Failure
             ? throw await Failure

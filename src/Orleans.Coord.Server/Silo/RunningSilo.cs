@@ -116,7 +116,7 @@ internal sealed class RunningSilo : IAsyncDisposable
             };
             IPeerTransport? transport = links?.Open(
                 replica, memory, new Beginning(voters, isFirstRun, FirstTree.Read(storage.Path, storage.Disk)));
-            replica.Start(links?.Complete(options) ?? options, transport, joins: asked.Count == 0);
+            replica.Start(links?.Complete(options) ?? options, transport, asked.Count == 0, environment.OwnerClock);
             replica.Pump.Inspect(static replica => replica.Reachable(false));
             replica.Archiver = backups is null ? null : Archiver.Start(
                 replica, snapshots!, backups, settings.Backup, loggers.CreateLogger("Orleans.Coord.Backup"));

@@ -1,4 +1,5 @@
 using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Owner;
 
 namespace Orleans.Coord.Server.Silo;
 
@@ -10,6 +11,7 @@ namespace Orleans.Coord.Server.Silo;
 internal sealed class TickClock : ReplicaClock
 {
     private readonly ClockThread _thread;
+    private readonly OwnerClock? _owner;
     private readonly Action _wake;
     private readonly int _tickMs;
     private long _countedMs;
@@ -23,9 +25,11 @@ internal sealed class TickClock : ReplicaClock
     /// <param name="tickMs">The length of a tick, in milliseconds.</param>
     /// <param name="longestSleep">The most ticks that the replica may sleep.</param>
     /// <param name="thread">Wakes it.</param>
-    public TickClock(Action wake, long nowMs, int tickMs, int longestSleep, ClockThread thread)
+    /// <param name="owner">Corrects the wall clock of an owner; null for a member.</param>
+    public TickClock(
+        Action wake, long nowMs, int tickMs, int longestSleep, ClockThread thread, OwnerClock? owner = null)
     {
-        (_wake, _tickMs, LongestSleep, _thread) = (wake, tickMs, longestSleep, thread);
+        (_wake, _tickMs, LongestSleep, _thread, _owner) = (wake, tickMs, longestSleep, thread, owner);
         _countedMs = _plannedMs = WholeTicks(nowMs);
         thread.Add(this);
     }
@@ -39,7 +43,8 @@ internal sealed class TickClock : ReplicaClock
 
     public override TurnTime Now()
     {
-        (long wallMs, long monotonicMs) = ReplicaPump.Now();
+        TurnTime now = ReplicaPump.Now();
+        (long wallMs, long monotonicMs) = _owner?.Correct(now) ?? now;
         long skewMs = Volatile.Read(ref _skewMs);
         return new(wallMs + skewMs, monotonicMs + skewMs);
     }

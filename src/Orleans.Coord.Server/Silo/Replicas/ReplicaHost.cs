@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Server.Backup;
 using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Grid;
@@ -169,8 +170,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <param name="options">See <see cref="OptionsOf"/>.</param>
     /// <param name="links">The links to the other members; null for a group of one.</param>
     /// <param name="joins">Whether the settings say that this member joins an existing group.</param>
+    /// <param name="owner">Corrects the time of an owner; null for a member.</param>
     /// <exception cref="StartupException">It should join, but its data are those of a group of its own.</exception>
-    public void Start(ReplicaOptions options, IPeerTransport? links, bool joins = false)
+    public void Start(ReplicaOptions options, IPeerTransport? links, bool joins = false, OwnerClock? owner = null)
     {
         if (_isInRecords)
         {
@@ -191,7 +193,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
         int longestSleep = Math.Clamp(sleepMs / options.TickMs, 1, links is null ? LongestSleepAlone : LongestSleep);
         _clock = _time == TimeProvider.System
             ? new TickClock(
-                Pump.Wake, ReplicaPump.Now().MonotonicMs, options.TickMs, longestSleep, _shared?.Clock ?? new())
+                Pump.Wake, ReplicaPump.Now().MonotonicMs, options.TickMs, longestSleep, _shared?.Clock ?? new(), owner)
             : new SteppedClock(_time, () => Pump.AskAsync(static _ => true), options.TickMs);
         long begun = Stopwatch.GetTimestamp();
 

@@ -1,0 +1,39 @@
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Grains.Owner;
+using Orleans.Coord.Replication.Owner;
+using Orleans.Coord.Server.Silo;
+
+namespace Orleans.Coord.Server.Owner;
+
+/// <summary>Asks the other silos when the owner's wall clock is far from the log's time, and reports it.</summary>
+internal static class OwnerClockWatch
+{
+    private static readonly TimeSpan _period = TimeSpan.FromSeconds(5);
+
+    /// <summary>Watches until the silo's time as the owner is over.</summary>
+    public static async Task RunAsync(
+        OwnerClock clock, SiloAddress self, IClusterMembershipService membership, IGrainFactory grains, ILogger logger,
+        CancellationToken over)
+    {
+        for (bool hasTold = false; ; await Task.Delay(_period, over))
+        {
+            if (clock.AheadMs(ReplicaPump.Now()) != 0)
+            {
+                OwnerReport?[] others = await Task.WhenAll(membership.CurrentSnapshot.Members.Values
+                    .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(self))
+                    .Select(silo => OwnerRoute.AskAsync(grains, silo.SiloAddress))).WaitAsync(over);
+
+                // A silo that does not answer counts against the jump.
+                clock.Compare([.. others.Select(static other => other?.WallMs ?? 0)], ReplicaPump.Now());
+            }
+
+            long aheadMs = clock.AheadMs(ReplicaPump.Now());
+            if (aheadMs != 0 && !hasTold)
+            {
+                OwnerLog.ClockFarOff(logger, Math.Abs(aheadMs) / 1000, aheadMs > 0 ? "ahead of" : "behind");
+            }
+
+            hasTold = aheadMs != 0;
+        }
+    }
+}

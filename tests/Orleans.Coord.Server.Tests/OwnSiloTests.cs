@@ -231,8 +231,19 @@ public sealed class OwnSiloTests : IDisposable
         {
             builder.UseOrleansClient(client => client.UseCoordCluster("a.example,b.example,c.example", "ensemble.key"));
         });
+        builder = Host.CreateEmptyApplicationBuilder(new());
+        Exception withOwnClustering = Assert.Throws<CoordServerException>(() =>
+        {
+            builder.UseOrleans(silo => silo.UseCoordCluster(coord =>
+            {
+                coord.Members = "a.example,b.example,c.example";
+                coord.KeyFile = "ensemble.key";
+                coord.DataDirectory = "data";
+                coord.KeepClustering = true;
+            }));
+        });
         Assert.All(
-            [ofSilo, ofClient],
+            [ofSilo, ofClient, withOwnClustering],
             static e => Assert.Contains("key new ensemble.key", e.Message, StringComparison.Ordinal));
     }
 

@@ -66,11 +66,18 @@ internal sealed partial class OwnOrleans : SiloOrleans
         await _staying;
         if (Interlocked.Exchange(ref _host, null) is { } host)
         {
-            await host.StopAsync();
-            host.Dispose();
+            // The last member of a cluster that stops has no quorum. Each of its sessions would wait to be closed.
+            Task givenUp = host.Services.GetRequiredService<LivenessTable>().GivenUp;
+            await await Task.WhenAny(EndAsync(host), givenUp);
         }
 
         _stop.Dispose();
+
+        static async Task EndAsync(IHost host)
+        {
+            await host.StopAsync();
+            host.Dispose();
+        }
     }
 
     /// <exception cref="StartupException">The cluster cannot be joined.</exception>

@@ -25,10 +25,11 @@ internal sealed partial class LivenessTable(
     // Longer than an election, because the leader may be stopping too.
     private static readonly TimeSpan _lastWords = TimeSpan.FromSeconds(3);
 
+    private readonly TaskCompletionSource _givenUp = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     // Orleans reads the whole table before each vote.
     private volatile MembershipTableData _last = new(new TableVersion(0, "0"));
     private volatile bool _hasRow;
-    private volatile bool _hasGivenUp;
 
     /// <summary>This silo.</summary>
     public required SiloAddress Self { get; init; }
@@ -38,6 +39,9 @@ internal sealed partial class LivenessTable(
 
     /// <summary>Learns that the table has lost this silo. Orleans ignores that, but new silos cannot find it.</summary>
     public Action<string>? Lost { get; init; }
+
+    /// <summary>Completes if this silo stops, and has found no quorum to tell the table so.</summary>
+    public Task GivenUp => _givenUp.Task;
 
     /// <summary>Puts this class in front of the table that the clustering has registered.</summary>
     public static void Use(IServiceCollection services, Func<IServiceProvider, ILoggerFactory> loggersOf)
@@ -192,7 +196,7 @@ internal sealed partial class LivenessTable(
             return await call();
         }
 
-        if (_hasGivenUp)
+        if (GivenUp.IsCompleted)
         {
             return instead;
         }
@@ -211,8 +215,13 @@ internal sealed partial class LivenessTable(
         }
 
         await ((Task)running).WaitAsync(_lastWords).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _hasGivenUp |= !running.IsCompletedSuccessfully;
-        return running.IsCompletedSuccessfully ? await running : instead;
+        if (running.IsCompletedSuccessfully)
+        {
+            return await running;
+        }
+
+        _givenUp.TrySetResult();
+        return instead;
     }
 
     [LoggerMessage(

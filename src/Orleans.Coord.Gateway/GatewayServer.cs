@@ -354,11 +354,11 @@ public sealed partial class GatewayServer : IAsyncDisposable
 
     private async Task SweepAsync()
     {
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1));
         try
         {
-            while (await timer.WaitForNextTickAsync(_stopping.Token))
+            while (true)
             {
+                await Task.Delay(Beat.Until(TimeSpan.FromSeconds(1)), _stopping.Token);
                 long now = Environment.TickCount64;
                 foreach (ClientConnection connection in _context.Connections.All)
                 {

@@ -232,13 +232,13 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
     // One timer serves all links. A tick that comes late, because this process was paused, counts once.
     private async Task TickAsync(IncomingLinks incoming)
     {
-        using var timer = new PeriodicTimer(_context.Options.HeartbeatInterval);
         long second = Environment.TickCount64;
         ReplicaId accuser = ReportAccuser(before: ReplicaId.None);
         try
         {
-            while (await timer.WaitForNextTickAsync(_stopping.Token))
+            while (true)
             {
+                await Task.Delay(Beat.Until(_context.Options.HeartbeatInterval), _stopping.Token);
                 foreach (OutgoingLink link in _outgoing)
                 {
                     link.Tick();

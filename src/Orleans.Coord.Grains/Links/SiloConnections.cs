@@ -87,7 +87,7 @@ internal sealed class SiloConnections
         (long heard, TimeSpan silence) = (0, default);
         while (true)
         {
-            await Task.Delay(_step, ended);
+            await Task.Delay(Beat.Until(_step), ended);
             long reads = transport.Reads;
             (heard, silence) = (reads, reads == heard ? silence + _step : default);
             // Orleans does not use a connection before the other side has introduced itself.

@@ -113,9 +113,9 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
             _settings.Replica, listed,
             static () => (ThisMachine.Addresses.FirstOrDefault() ?? IPAddress.Loopback).ToString());
         host.PeerSettings.TakeAddresses = (member, note) => agreement.Take(member, note, Environment.TickCount64);
-        using var timer = new PeriodicTimer(TimeSpan.FromSeconds(1));
-        while (await timer.WaitForNextTickAsync(_stop.Token))
+        while (true)
         {
+            await Task.Delay(Beat.Until(TimeSpan.FromSeconds(1)), _stop.Token);
             await host.AskAsync(replica =>
             {
                 EnsembleConfig config = replica.Machine.Ensemble;

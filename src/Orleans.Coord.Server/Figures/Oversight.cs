@@ -114,7 +114,6 @@ internal sealed partial class Oversight : IAsyncDisposable
 
     private async Task RunAsync()
     {
-        using var timer = new PeriodicTimer(_period, _time);
         try
         {
             while (true)
@@ -122,7 +121,7 @@ internal sealed partial class Oversight : IAsyncDisposable
                 Look();
                 await LookAtClocksAsync();
                 long begun = _time.GetTimestamp();
-                await timer.WaitForNextTickAsync(_stop.Token);
+                await Task.Delay(Beat.Until(_period), _time, _stop.Token);
                 HasWaited(_time.GetElapsedTime(begun));
             }
         }

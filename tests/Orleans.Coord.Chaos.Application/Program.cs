@@ -1,5 +1,6 @@
 // A silo of an application with UseCoordCluster. It uses grain states, a reminder, a singleton, a job and a lock, and
 // prints each thing that was acknowledged. tests/Orleans.Coord.Chaos starts it, disturbs it, and checks what it prints.
+// With outside=SERVERS it is no such silo, but runs the holders on the silos' ports.
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using ChaosApplication;
@@ -10,6 +11,13 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
 using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Clustering;
+
+IConfiguration arguments = new ConfigurationBuilder().AddCommandLine(args).Build();
+if (arguments["outside"] is { } servers)
+{
+    await Holders.RunOutsideAsync(servers.Split(','), arguments.GetValue<int>("silos"));
+    return;
+}
 
 HostApplicationBuilder builder = Host.CreateApplicationBuilder(args);
 ConfigurationManager given = builder.Configuration;
@@ -36,13 +44,19 @@ builder.UseOrleans(silo => silo
     .Configure<CoordGrainStorageOptions>(storage => storage.DeleteStateOnClear = given.GetValue<bool>("soak"))
     .AddCoordSingleton<Importer>());
 builder.Services.AddCoordJob<Tick>("* * * * * *");
+bool hasHolders = given.GetValue<bool>("holders");
+if (hasHolders)
+{
+    builder.UseOrleans(Holders.AddInside);
+}
 
 using IHost host = builder.Build();
 await host.StartAsync();
 Console.WriteLine("ready");
 IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
 CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-_ = Holder.RunAsync(host.Services.GetRequiredService<CoordDataSource>(), given["silo"]!, stopping);
+_ = Holders.RunWithSharedSessionAsync(host.Services.GetRequiredService<CoordDataSource>(), given["silo"]!, stopping);
+_ = hasHolders ? Holders.RunInsideAsync(builder.Services, host.Services, given["silo"]!, stopping) : null;
 _ = Census.RunAsync(host.Services.GetRequiredService<IClusterMembershipService>(), stopping);
 using PosixSignalRegistration? blocker = OperatingSystem.IsWindows()
     ? null

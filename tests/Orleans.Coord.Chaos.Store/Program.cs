@@ -17,6 +17,7 @@ using StackExchange.Redis;
 HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { Args = args });
 ConfigurationManager given = builder.Configuration;
 bool isIdle = given.GetValue<bool>("idle");
+bool hasHolders = given.GetValue<bool>("holders");
 string address = given["address"]!;
 builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter("Orleans.Coord", LogLevel.Information)
     .AddSimpleConsole(console => console.SingleLine = true);
@@ -36,6 +37,11 @@ builder.UseOrleans(silo =>
                 coord.Settings[name] = value;
             }
         });
+    if (hasHolders)
+    {
+        Holders.AddInside(silo);
+    }
+
     if (!isIdle)
     {
         silo.AddCoordSingleton<Importer>();
@@ -50,7 +56,8 @@ _ = Probes.ServeAsync(host.Services, new IPEndPoint(IPAddress.Parse(address), gi
 Console.WriteLine("ready");
 CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
 CoordDataSource coord = host.Services.GetRequiredService<CoordDataSource>();
-_ = Holder.RunAsync(coord, given["silo"]!, stopping);
+_ = Holders.RunWithSharedSessionAsync(coord, given["silo"]!, stopping);
+_ = hasHolders ? Holders.RunInsideAsync(builder.Services, host.Services, given["silo"]!, stopping) : null;
 if (!isIdle)
 {
     IZnodeGrain znode = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IZnodeGrain>("/by-grain");

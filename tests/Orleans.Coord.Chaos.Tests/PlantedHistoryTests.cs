@@ -122,27 +122,68 @@ public sealed class PlantedHistoryTests
     [Theory]
     [InlineData(1, "fact declared-dead 0 15 - 0 0", "silo 1 was declared dead, although the only fault was a proxy")]
     [InlineData(2, "fact lock-lost 15 15 b 0 5", "silo 2 lost its lock, although the only fault was a proxy")]
-    [InlineData(1, "fact holding 41 42 a 0 5", "silo 1 held its lock after a rival had got it, with token 6")]
     public void A_cost_to_a_bystander_is_caught(int silo, string planted, string expected)
     {
         var bystanders = new Bystanders();
         bystanders.Spare([1, 2], Keeps.Process | Keeps.Lock, "a proxy", from: 10);
-        bystanders.Excuse(3, from: 10);
         bystanders.EndPromises(at: 20);
         (int Silo, string Line)[] sound =
         [
             // The silo behind the proxy, and others before and after the fault.
-            (3, "fact declared-dead 0 15 - 0 0"), (3, "fact rival-holds 0 12 c 0 4"), (3, "fact holding 13 14 c 0 3"),
+            (3, "fact declared-dead 0 15 - 0 0"),
             (1, "fact declared-dead 0 9 - 0 0"), (2, "fact lock-lost 21 21 b 0 2"),
-
-            // A holder that looked just before the rival's grant, and holds again after it.
-            (1, "fact holding 39 45 a 0 5"), (1, "fact rival-holds 0 40 a 0 6"), (1, "fact holding 50 51 a 0 7"),
         ];
         Array.ForEach(sound, one => bystanders.Add(Fact.Parse(one.Silo, one.Line)!));
         Assert.Empty(bystanders.Check());
 
         bystanders.Add(Fact.Parse(silo, planted)!);
         Assert.Equal([expected], bystanders.Check());
+    }
+
+    [Theory]
+    [InlineData("fact holding 41 42 a@1 0 5", "a@1: two holders, with the tokens 5 and 6")]
+    [InlineData("fact holding 60 61 a@1 0 4", "a@1: token 4 came after token 5")]
+    [InlineData("fact rival-holds 60 61 a@1 0 7", "a@1: two holders got token 7")]
+    public void The_witness_catches_a_second_holder_and_a_token_that_goes_back(string planted, string expected)
+    {
+        // The holder looked just before the rival's grant, and holds again after it.
+        HoldHistory history = Holds(
+            "fact holding 10 11 a@1 0 5", "fact holding 39 45 a@1 0 5", "fact rival-holds 38 40 a@1 0 6",
+            "fact holding 50 51 a@1 0 7", "fact holding 60 61 b@1 0 2");
+        Assert.Empty(history.Check());
+
+        history.Add(Fact.Parse(1, planted)!);
+        Assert.StartsWith(expected, Assert.Single(history.Check()));
+    }
+
+    [Fact]
+    public void The_witness_names_holders_that_do_not_return_and_rivals_that_do_not_come()
+    {
+        HoldHistory history = Holds(
+            "fact contends 1 2 a@1 0 0", "fact holding 10 11 b@1 0 5", "fact rival-holds 20 21 b@1 0 6",
+            "fact holding 30 31 lease@1 0 3", "fact holding 30 31 c@2 0 7");
+        Assert.Equal(["a@1", "b@1"], history.Unheld(since: 15));
+        Assert.Equal(["a@1"], history.NotTakenOver(silo: 1, since: 15));
+        Assert.Equal(["a@1", "b@1"], history.NotTakenOver(silo: 1, since: 25));
+    }
+
+    [Theory]
+    [InlineData(6, 0)]
+    [InlineData(4, 1)]
+    public void After_the_loss_of_all_data_only_the_token_of_a_lease_counts(int token, int broken)
+    {
+        HoldHistory history = Holds("fact holding 10 11 lease@1 0 5");
+        history.VoidLeases();
+        history.Add(Fact.Parse(1, $"fact rival-holds 20 21 lease@1 0 {token}")!);
+        history.Add(Fact.Parse(1, "fact holding 30 31 lease@1 0 5")!);
+        Assert.Equal(broken, history.Check().Length);
+    }
+
+    private static HoldHistory Holds(params string[] lines)
+    {
+        var history = new HoldHistory();
+        Array.ForEach(lines, line => history.Add(Fact.Parse(1, line)!));
+        return history;
     }
 
     private static long At(int second) => second * Stopwatch.Frequency;

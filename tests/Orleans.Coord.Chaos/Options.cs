@@ -18,6 +18,19 @@ internal enum Shape
     Store,
 }
 
+/// <summary>What a run looks for.</summary>
+internal enum Purpose
+{
+    /// <summary>Any broken promise, under all loads and random faults.</summary>
+    Chaos,
+
+    /// <summary>Leaks. Things come and go, and the only faults are restarts.</summary>
+    Soak,
+
+    /// <summary>Two holders, or a token that goes back, under a fixed script of faults.</summary>
+    Promises,
+}
+
 /// <summary>What to run.</summary>
 /// <param name="Silo">The program <c>coord</c>, a .dll.</param>
 /// <param name="Folder">An empty folder for the disks.</param>
@@ -26,8 +39,8 @@ internal sealed record Options(string Silo, string Folder)
     public const string Usage =
         "usage: coord-chaos SILO.dll FOLDER [--shape standalone|program|application|store] [--application PROGRAM.dll] "
         + "[--members N] [--further N] [--namespaces N] [--seconds N] [--recovery SECONDS] [--seed N] "
-        + "[--faults NAME,NAME] [--links namespaces|proxies] [--trial chaos|soak] [--logs FOLDER] "
-        + "[--stock-client PROGRAM]";
+        + "[--faults NAME,NAME] [--links namespaces|proxies] [--trial chaos|soak|promises] [--logs FOLDER] "
+        + "[--stock-client PROGRAM] [--holders PROGRAM.dll] [--stock-holders PROGRAM] [--machine quiet|busy]";
 
     public Shape Shape { get; init; }
 
@@ -36,6 +49,15 @@ internal sealed record Options(string Silo, string Folder)
 
     /// <summary>A program that uses another project's client, and prints facts; null for none.</summary>
     public string? StockClient { get; init; }
+
+    /// <summary>The .dll of <c>tests/Orleans.Coord.Chaos.Application</c>, which runs the SDK's holders.</summary>
+    public string Holders { get; init; } = "";
+
+    /// <summary>The program that runs kazoo's holders.</summary>
+    public string StockHolders { get; init; } = "";
+
+    /// <summary>Whether other work may starve the silos, so that a healthy holder may lose its session.</summary>
+    public bool IsMachineBusy { get; init; }
 
     /// <summary>Where each silo's output goes.</summary>
     public string Logs { get; init; } = Folder;
@@ -64,8 +86,12 @@ internal sealed record Options(string Silo, string Folder)
     /// <summary>Whether each silo has a host and a disk of its own. If not, there are proxies and folders.</summary>
     public bool HasHosts { get; init; } = true;
 
-    /// <summary>Whether this run looks for leaks: things come and go, and the only faults are restarts.</summary>
-    public bool IsSoak { get; init; }
+    public Purpose Purpose { get; init; }
+
+    public bool IsSoak => Purpose == Purpose.Soak;
+
+    /// <summary>Whether there are holders with sessions of their own, and rivals.</summary>
+    public bool HasHolders => IsCluster && !IsSoak;
 
     /// <summary>Whether the silos form an Orleans cluster.</summary>
     public bool IsCluster => Shape != Shape.Standalone;
@@ -100,15 +126,23 @@ internal sealed record Options(string Silo, string Folder)
                 "--seed" => options with { Seed = ulong.Parse(value, CultureInfo.InvariantCulture) },
                 "--faults" => options with { Faults = value.Split(',').ToHashSet(StringComparer.Ordinal) },
                 "--links" when value is "namespaces" or "proxies" => options with { HasHosts = value == "namespaces" },
-                "--trial" when value is "chaos" or "soak" => options with { IsSoak = value == "soak" },
+                "--trial" when Enum.TryParse(value, ignoreCase: true, out Purpose it) => options with { Purpose = it },
+                "--holders" => options with { Holders = value },
+                "--stock-holders" => options with { StockHolders = value },
+                "--machine" when value is "quiet" or "busy" => options with { IsMachineBusy = value == "busy" },
                 _ => throw new FormatException(Usage),
             };
         }
 
         return options switch
         {
-            { IsCluster: true } and ({ HasHosts: false } or { Members: < 4 }) =>
-                throw new FormatException("A cluster needs --links namespaces, and at least four members."),
+            { IsCluster: true, HasHosts: false } => throw new FormatException("A cluster needs --links namespaces."),
+            { IsCluster: true, Members: < 4, Purpose: not Purpose.Promises } =>
+                throw new FormatException("Chaos and the soak need at least four members in a cluster."),
+            { HasHolders: true } and ({ Holders: "" } or { StockHolders: "" }) =>
+                throw new FormatException("A cluster needs --holders and --stock-holders."),
+            { Purpose: Purpose.Promises, IsCluster: false } =>
+                throw new FormatException("The promises need --shape program, application or store."),
             { Further: > 0 } when options.Shape != Shape.Application || options.Members - options.Further < 3 =>
                 throw new FormatException("Further silos need --shape application, and three members beside them."),
             { Shape: Shape.Standalone or Shape.Store } and ({ IsSoak: true } or { Namespaces.Count: > 0 }) =>

@@ -51,7 +51,8 @@ internal sealed class Trial
     /// <exception cref="LabException">The machine does not permit the lab.</exception>
     public static async Task<bool> RunAsync(Options options)
     {
-        Console.WriteLine($"{options.Shape}, {options.Members} members, {options.Seconds} s, seed {options.Seed}");
+        string length = options.Purpose == Purpose.Promises ? "" : $", {options.Seconds} s";
+        Console.WriteLine($"{options.Shape}, {options.Members} members{length}, seed {options.Seed}");
         var ensemble = new Ensemble(options);
         using var stop = new CancellationTokenSource();
         try
@@ -68,7 +69,9 @@ internal sealed class Trial
     public static void Say(string what) =>
         Console.WriteLine(string.Create(CultureInfo.InvariantCulture, $"  {DateTime.UtcNow:HH:mm:ss.fff} {what}"));
 
-    private static async Task<TimeSpan> AwaitAsync(Func<Task<string[]>> lacking, TimeSpan limit, string after)
+    /// <summary>Waits until nothing is lacking, and returns how long that took.</summary>
+    /// <exception cref="LivenessException">It took too long.</exception>
+    public static async Task<TimeSpan> AwaitAsync(Func<Task<string[]>> lacking, TimeSpan limit, string after)
     {
         long begun = Run.Now;
         for (; await lacking() is { Length: > 0 } left; await Task.Delay(300))
@@ -85,6 +88,16 @@ internal sealed class Trial
     // Each load, and how many actors it has.
     private IEnumerable<(ILoad, int)> LoadsOf(Run run)
     {
+        if (_options.HasHolders && run.Tree == Run.DefaultTree)
+        {
+            yield return (new HolderLoad(run, _ensemble, _options), 1);
+        }
+
+        if (_options.Purpose == Purpose.Promises)
+        {
+            yield break;
+        }
+
         bool isAlone = !_options.IsCluster;
         yield return (new RegisterLoad(run), isAlone ? 6 : 3);
         yield return (new EphemeralLoad(run), isAlone ? 4 : 2);
@@ -108,13 +121,12 @@ internal sealed class Trial
         if (_options.IsApplication && run.Tree == Run.DefaultTree)
         {
             yield return (new DutyLoad(run, _ensemble), 1);
-            yield return (new RivalLoad(run, _ensemble), 1);
         }
     }
 
     private async Task<bool> RunAsync()
     {
-        var nemesis = new Nemesis(_ensemble, _cluster, _options);
+        var nemesis = new Nemesis(_ensemble, _cluster, new SiloFaults(_options, _ensemble, _grid), _options);
         try
         {
             await RunAsync(nemesis);
@@ -130,7 +142,8 @@ internal sealed class Trial
         }
 
         long end = _loadEnded ?? Run.Now;
-        _service.Check(end).Concat(_ensemble.Bystanders.Check())
+        await File.WriteAllLinesAsync(Path.Combine(_options.Logs, "witness.log"), _ensemble.Holds.Lines());
+        _ensemble.Holds.Check().Concat(_service.Check(end)).Concat(_ensemble.Bystanders.Check())
             .Concat(_ensemble.Members.Select(member => member.Complaint).OfType<string>())
             .ToList().ForEach(_run.Report);
 
@@ -160,7 +173,9 @@ internal sealed class Trial
         long loaded = Run.Now;
         await AwaitAsync(() => LackingAsync(loaded), _deadline, "the start of the load");
         using var faults = new CancellationTokenSource(TimeSpan.FromSeconds(_options.Seconds));
-        await nemesis.RunAsync(RecoverAsync, faults.Token);
+        await (_options.Purpose == Purpose.Promises
+            ? nemesis.RunEachOnceAsync(RecoverAsync)
+            : nemesis.RunAsync(RecoverAsync, faults.Token));
         await RecoverAsync("all faults");
         _loadEnded = Run.Now;
         await _stop.CancelAsync();

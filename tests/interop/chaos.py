@@ -21,6 +21,7 @@ import tools
 
 PROGRAM = servers.REPOSITORY / "tests/Orleans.Coord.Chaos/bin/Release/net10.0/coord-chaos.dll"
 STOCK_CLIENT = servers.REPOSITORY / "tests/interop/stock_client.py"
+STOCK_HOLDERS = servers.REPOSITORY / "tests/interop/stock_holders.py"
 SILO = "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
 APPLICATION = "tests/Orleans.Coord.Chaos.Application/bin/Release/net10.0/ChaosApplication.dll"
 STORE_APPLICATION = "tests/Orleans.Coord.Chaos.Store/bin/Release/net10.0/ChaosStore.dll"
@@ -39,7 +40,7 @@ def permitted():
 
 
 def run(options, shape, members, links):
-    trial = "soak" if options.soak else "chaos"
+    trial = options.trial
     logs = servers.REPOSITORY / f"artifacts/chaos/{trial}-{shape}-{members}-{links}-{options.seed}"
     shutil.rmtree(logs, ignore_errors=True)
     logs.mkdir(parents=True)
@@ -50,7 +51,9 @@ def run(options, shape, members, links):
     if options.faults:
         given["faults"] = options.faults
     if shape != "standalone":
-        given |= {"namespaces": 0 if shape == "store" else options.namespaces, "stock-client": STOCK_CLIENT}
+        given |= {"namespaces": 0 if shape == "store" else options.namespaces,
+                  "stock-client": STOCK_CLIENT, "stock-holders": STOCK_HOLDERS,
+                  "holders": servers.REPOSITORY / APPLICATION, "machine": "busy" if options.busy else "quiet"}
     if shape == "application":
         given["further"] = max(0, members - 4) if options.further is None else options.further
     with tempfile.TemporaryDirectory(prefix="chaos-") as folder, open(logs / "run.log", "w") as log:
@@ -62,14 +65,21 @@ def run(options, shape, members, links):
     return "; ".join(line for line in said.splitlines() if not line.startswith(" "))
 
 
+def prepare(shape, links, binaries):
+    """Builds what a shape runs. Skips the test where this machine cannot have that shape."""
+    if shape != "standalone" and (links == "proxies" or not shutil.which("nft")):
+        raise unittest.SkipTest("a cluster wants network namespaces, and nft")
+    if shape == "store":
+        tools.need("redis-server")
+    own = ([] if binaries else PROGRAMS[shape]) + ([] if shape == "standalone" else [APPLICATION])
+    servers.build(PROGRAM, *(servers.REPOSITORY / program for program in own))
+
+
 def test_of(options, shape, members, links):
     def test():
-        if shape != "standalone" and (links == "proxies" or not shutil.which("nft")):
-            raise unittest.SkipTest("a cluster wants network namespaces, and nft")
-        if shape == "store":
-            tools.need("redis-server")
+        prepare(shape, links, options.binaries)
         return run(options, shape, members, links)
-    promise = "use no more as time goes by" if options.soak else "keep every promise under faults"
+    promise = "use no more as time goes by" if options.trial == "soak" else "keep every promise under faults"
     test.__doc__ = f"{members} silos {promise}: {shape}, {links}"
     return test
 
@@ -86,7 +96,9 @@ def main():
     parser.add_argument("--namespaces", type=int, default=2, help="how many a cluster has beside the default tree")
     parser.add_argument("--recovery", type=int, default=60, metavar="SECONDS",
                         help="how soon after a fault everything must serve again")
-    parser.add_argument("--soak", action="store_true",
+    parser.add_argument("--busy", action="store_true",
+                        help="other work may starve the silos, so a healthy holder may lose its session")
+    parser.add_argument("--soak", action="store_const", dest="trial", const="soak", default="chaos",
                         help="look for leaks: sessions, locks, namespaces and grains come and go, and silos restart")
     parser.add_argument("--binaries", type=lambda text: Path(text).resolve(), metavar="CHECKOUT",
                         help="run the silos of another checkout that is built, such as a release")
@@ -97,11 +109,10 @@ def main():
     for program in needed if options.binaries else []:
         if not (options.binaries / program).exists():
             parser.error(f"{options.binaries} has no {program}")
-    report = suite.Report("soak" if options.soak else "chaos")
+    report = suite.Report(options.trial)
     if options.server != "coord":
         report.add("SKIP", "all", "for our own ensemble")
     else:
-        servers.build(PROGRAM, *([] if options.binaries else [servers.REPOSITORY / program for program in needed]))
         sizes = [options.members] if options.members else SIZES[options.shape]
         for links in options.links or ["namespaces" if permitted() else "proxies"]:
             if links == "proxies":

@@ -24,6 +24,7 @@ PARTS = {
     "operations": "commands, monitoring, backups, imports and upgrades",
     "faults": "crashes, cut links, and failing disks and databases",
     "cluster": "Orleans' cluster, its duties, and namespaces",
+    "promises": "one holder and rising tokens on each way to run, under each fault of one silo",
     "chaos-coord": "half an hour of random faults on `coord up --cluster`",
     "chaos-app": "the same on an application with `UseCoordCluster`",
     "chaos-store": "20 minutes of the same on an application with the log in its Redis",
@@ -40,6 +41,7 @@ PARTS = {
 # start: the longest first, so that none is left alone in the end.
 SUITES = {
     "kazoo": ("kazoo_suite.py", "clients", 20),
+    "promises": ("promises.py", "promises", 90),
     "clusters": ("clusters.py", "cluster", 20),
     "hostile": ("hostile.py", "hostile", 40),
     "hostile-peers": ("hostile_peers.py", "hostile", 25),
@@ -141,7 +143,7 @@ SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # With `--long` these have the machine to themselves. They measure, they count elections, or they build and so change
 # the others' programs.
 ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "production", "kubernetes", "site",
-                     "namespaces", "applications", "holders", "liveness", "namespaces-applications"}
+                     "namespaces", "applications", "holders", "liveness", "namespaces-applications", "promises"}
 # These judge how long a recovery takes, or how resources grow.
 TRIALS = {"chaos-coord", "chaos-app", "chaos-store", "soak", "idle-store"}
 ALONE |= TRIALS | {"stores", "kubernetes-applications"}
@@ -175,6 +177,7 @@ LONGER = {
     "chaos-app": ["--seconds", "1800"],
     "chaos-store": ["--seconds", "1200"],
     "stores": ["--long"],
+    "promises": ["--long"],
     "soak": ["--seconds", "3600"],
     "power-cut": ["--rounds", "100"],
     # Proxies only stand in where namespaces are not permitted. They have the same faults, but none of disks.
@@ -221,6 +224,7 @@ NEEDS = {
     "disks.py": ("strace",),
     "lease_model.py": ("spin", "gcc", "libc6-dev"),
     "chaos.py": ("iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo"),
+    "promises.py": ("iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo", "redis-server", "libfaketime"),
     "stores.py": ("redis-server",),
     "power_cut.py": ("e2fsprogs", "strace"),
     "kubernetes.py": ("buildah", "containerd"),

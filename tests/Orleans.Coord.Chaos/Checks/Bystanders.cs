@@ -9,33 +9,25 @@ internal enum Keeps
     /// <summary>Orleans does not declare it dead.</summary>
     Process = 1,
 
-    /// <summary>It does not lose the lock that it holds.</summary>
+    /// <summary>The SDK's holders in it and on its port lose nothing.</summary>
     Lock = 2,
 }
 
 /// <summary>
-/// Checks what faults cost the silos. While one strikes alone, the silos that it spares keep what it promises. At any
-/// time, a silo knows that it has lost its lock before a rival gets it.
+/// Checks what faults cost the silos. While one strikes alone, the silos that it spares keep what it promises.
 /// </summary>
 internal sealed class Bystanders
 {
     /// <summary>The kind of a fact: Orleans has told the silo that it is dead.</summary>
     public const string DeclaredDead = "declared-dead";
 
-    /// <summary>The kind of a fact: the silo still held its lock when the fact began.</summary>
-    public const string Holding = "holding";
-
-    /// <summary>The kind of a fact: the silo has lost its lock, and is not stopping.</summary>
+    /// <summary>The kind of a fact: a holder of the silo has lost its lock, and is not stopping.</summary>
     public const string LockLost = "lock-lost";
-
-    /// <summary>The kind of a fact: a rival had got the silo's lock when the fact ended.</summary>
-    public const string RivalHolds = "rival-holds";
 
     private readonly ConcurrentQueue<Fact> _facts = new();
     private readonly ConcurrentQueue<Promise> _promises = new();
-    private readonly ConcurrentQueue<Promise> _excuses = new();
 
-    public static bool Concerns(Fact fact) => fact.Kind is DeclaredDead or Holding or LockLost or RivalHolds;
+    public static bool Concerns(Fact fact) => fact.Kind is DeclaredDead or LockLost;
 
     public void Add(Fact fact)
     {
@@ -49,13 +41,10 @@ internal sealed class Bystanders
     public void Spare(IEnumerable<int> silos, Keeps keeps, string fault, long from) =>
         _promises.Enqueue(new Promise([.. silos], keeps, fault, from));
 
-    /// <summary>From a moment until <see cref="EndPromises"/>, a silo cannot know that it is overtaken.</summary>
-    public void Excuse(int silo, long from) => _excuses.Enqueue(new Promise([silo], default, "", from));
-
     /// <summary>The cluster has recovered from the fault.</summary>
     public void EndPromises(long at)
     {
-        foreach (Promise promise in _promises.Concat(_excuses))
+        foreach (Promise promise in _promises)
         {
             promise.Until = Math.Min(promise.Until, at);
         }
@@ -64,14 +53,8 @@ internal sealed class Bystanders
     public IEnumerable<string> Check()
     {
         ILookup<string, Fact> facts = _facts.ToLookup(fact => fact.Kind);
-        ILookup<string, Fact> holdings = facts[Holding].ToLookup(fact => fact.Name);
-        IEnumerable<string> overtaken =
-            from rival in facts[RivalHolds]
-            where !_excuses.Any(excuse => excuse.Covers(rival))
-            where holdings[rival.Name].Any(held => held.Token < rival.Token && held.Begun > rival.Ended)
-            select $"silo {rival.Silo} held its lock after a rival had got it, with token {rival.Token}";
         return Broken(facts[DeclaredDead], Keeps.Process, "was declared dead")
-            .Concat(Broken(facts[LockLost], Keeps.Lock, "lost its lock")).Concat(overtaken).Distinct();
+            .Concat(Broken(facts[LockLost], Keeps.Lock, "lost its lock")).Distinct();
     }
 
     private IEnumerable<string> Broken(IEnumerable<Fact> losses, Keeps kept, string what) =>

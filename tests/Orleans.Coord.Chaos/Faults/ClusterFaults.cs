@@ -167,14 +167,11 @@ internal sealed class ClusterFaults(Options options, Ensemble ensemble, Grid gri
 
     private Member MemberOf(int silo) => ensemble.WithData.First(member => member.SiloId == silo);
 
-    // The silo must replace its member without a command. Ids grow, and no other silo joins meanwhile.
     private async Task<string> WipeAsync(Dice dice)
     {
         Member member = dice.Pick(ensemble.WithData);
         int old = member.SiloId;
-        member.End("KILL");
-        Directory.Delete(member.DataFolder, recursive: true);
-        member.NewId = ensemble.WithData.Max(one => one.SiloId) + 1;
+        ensemble.Wipe(member);
         await dice.PauseAsync(0, 5000);
         member.Start();
         return $"of member {member.Id}, whose id changes from {old} to {member.NewId}";

@@ -14,16 +14,16 @@ internal sealed class Nemesis
     private readonly Queue<Fault> _deck = new();
 
     /// <exception cref="FormatException">The options name a fault that this run cannot have.</exception>
-    public Nemesis(Ensemble ensemble, ClusterFaults cluster, Options options)
+    public Nemesis(Ensemble ensemble, ClusterFaults cluster, SiloFaults silos, Options options)
     {
         (_ensemble, _cluster, _dice, _isSoak) = (ensemble, cluster, new Dice(options.Seed), options.IsSoak);
         var machine = new MachineFaults(ensemble);
         var surroundings = new SurroundingFaults(ensemble);
-        Fault[] all = options.IsSoak ? [.. cluster.OfSoak] :
+        Fault[] all = options.IsSoak ? [.. cluster.OfSoak] : options.Purpose == Purpose.Promises ? [.. silos.Script] :
         [
             .. machine.OfProcessesAndLinks,
             .. options.HasHosts && ensemble.Store is null ? machine.OfDisks : [],
-            .. options.IsCluster ? cluster.OfSilos : [],
+            .. options.IsCluster ? [.. cluster.OfSilos, .. silos.OfStorage] : Array.Empty<Fault>(),
             .. options.IsCluster && ensemble.Store is null ? [cluster.WipedDisk] : Array.Empty<Fault>(),
             .. options.Namespaces.Count > 0 ? cluster.OfNamespaces : [],
             .. options.IsCluster && ensemble.Store is null ? surroundings.OfProxies : [],
@@ -78,6 +78,20 @@ internal sealed class Nemesis
             }
 
             await _dice.PauseAsync(300, 1500);
+        }
+    }
+
+    /// <summary>Brings about each fault once, in order, and waits for the recovery from each.</summary>
+    /// <inheritdoc cref="RunAsync"/>
+    public async Task RunEachOnceAsync(Func<string, Task> recover)
+    {
+        foreach (Fault fault in _faults)
+        {
+            Trial.Say(fault.Name);
+            await BringAboutAsync(fault, _dice.Fork());
+            _ensemble.Heal();
+            await recover(fault.Name);
+            _ensemble.Bystanders.EndPromises(Run.Now);
         }
     }
 

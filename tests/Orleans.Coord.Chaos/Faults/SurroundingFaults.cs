@@ -56,15 +56,9 @@ internal sealed class SurroundingFaults(Ensemble ensemble)
         return $"drained in {ms} ms";
     }
 
-    private Task<string> CloseOneSideAsync(Dice dice, Sidecar proxy, Member member, Coverage coverage)
+    private static Task<string> CloseOneSideAsync(Dice dice, Sidecar proxy, Member member, Coverage coverage)
     {
         (bool ofSilo, bool refuses) = (dice.Below(3) == 0, dice.Below(3) > 0);
-        if (coverage.AllPorts && !ofSilo)
-        {
-            // The silo neither reaches the group nor sees its connections end. That is the quick hand-over's bet.
-            ensemble.Bystanders.Excuse(member.Id, Run.Now);
-        }
-
         if (refuses)
         {
             proxy.StopListening();

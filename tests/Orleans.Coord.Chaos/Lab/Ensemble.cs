@@ -28,7 +28,7 @@ internal sealed class Ensemble
         long? diskBytes = !options.HasHosts || hasStore ? null : options.IsCluster ? 768L << 20 : 256L << 20;
         Members = [.. Enumerable.Range(1, options.Members).Select(id => new Member(
             id, options, Network, new MemberDisk(Path.Combine(options.Folder, $"disk{id}"), diskBytes)))];
-        Members.ToList().ForEach(member => member.Stated += Bystanders.Add);
+        Members.ToList().ForEach(member => member.Stated += Hear);
         WithData = [.. Members.Where(member => member.HasData)];
     }
 
@@ -38,6 +38,8 @@ internal sealed class Ensemble
     public RedisServer? Store { get; }
 
     public Bystanders Bystanders { get; } = new();
+
+    public HoldHistory Holds { get; } = new();
 
     public IReadOnlyList<Member> Members { get; }
 
@@ -49,6 +51,36 @@ internal sealed class Ensemble
 
     /// <summary>The member that leads, if one says so.</summary>
     public Member? Leader() => WithData.FirstOrDefault(member => member.IsRunning && member.Mode() == "leader");
+
+    /// <summary>Takes what a silo or a holder has said.</summary>
+    public void Hear(Fact fact)
+    {
+        Bystanders.Add(fact);
+        Holds.Add(fact);
+    }
+
+    /// <summary>Kills a silo, and deletes its data. If it has any, it must replace its member by itself.</summary>
+    public void Wipe(Member member)
+    {
+        member.End("KILL");
+        if (Store is null)
+        {
+            // Ids grow, and no other silo joins meanwhile.
+            Directory.Delete(member.DataFolder, recursive: true);
+            member.NewId = WithData.Max(one => one.SiloId) + 1;
+        }
+    }
+
+    /// <summary>Deletes the data of all silos, which have ended, and those of the store.</summary>
+    public void WipeAll()
+    {
+        Store?.Wipe();
+        foreach (Member member in WithData.Where(_ => Store is null))
+        {
+            Directory.Delete(member.DataFolder, recursive: true);
+            member.NewId = null;
+        }
+    }
 
     /// <summary>Mends everything: cuts, disks, frozen and dead members.</summary>
     public void Heal()

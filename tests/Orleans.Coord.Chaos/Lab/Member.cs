@@ -33,6 +33,9 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
     /// <summary>Its id in the cluster, by which commands and the catalog know it.</summary>
     public int SiloId => NewId ?? Id;
 
+    /// <summary>How wrong its wall clock is, from its next start on.</summary>
+    public TimeSpan ClockAhead { get; set; }
+
     public MemberDisk Disk { get; } = disk;
 
     public string DataFolder => Path.Combine(Disk.Folder, "data");

@@ -18,6 +18,8 @@ internal sealed class RedisServer(int host, Options options, Network network)
     /// <summary>The connection string of a client that waits for the server instead of failing its start.</summary>
     public string ConnectionString => $"{network.ClientAddress(host).Host}:{Port},abortConnect=false";
 
+    private string Folder => Path.Combine(options.Folder, $"redis{host}");
+
     /// <summary>Starts it, or lets it go on if it is frozen.</summary>
     public void Start()
     {
@@ -29,12 +31,12 @@ internal sealed class RedisServer(int host, Options options, Network network)
                 return;
             }
 
-            string folder = Directory.CreateDirectory(Path.Combine(options.Folder, $"redis{host}")).FullName;
+            Directory.CreateDirectory(Folder);
             _process = Process.Start(
                 "ip",
                 [
                     "netns", "exec", NamespaceNetwork.Name(host), "redis-server", "--port", $"{Port}",
-                    "--bind", network.ClientAddress(host).Host, "--protected-mode", "no", "--dir", folder,
+                    "--bind", network.ClientAddress(host).Host, "--protected-mode", "no", "--dir", Folder,
                     "--save", "", "--appendonly", "yes", "--appendfsync", "always",
                     "--logfile", Path.Combine(options.Logs, $"redis{host}.log"),
                 ]);
@@ -50,6 +52,13 @@ internal sealed class RedisServer(int host, Options options, Network network)
                 Shell.Signal(name, _process.Id);
             }
         }
+    }
+
+    /// <summary>Kills it, and deletes its data.</summary>
+    public void Wipe()
+    {
+        Kill();
+        Directory.Delete(Folder, recursive: true);
     }
 
     public void Kill()

@@ -68,11 +68,12 @@ internal static class SiloCommand
                 $"clustering={RedisServers(options, network).Clustering.ConnectionString}", $"silo={member.Id}",
                 $"address={member.Host}", $"port={NamespaceNetwork.SiloPort}", $"healthPort={Member.AdminPort}",
                 $"clientPort={network.ClientAddress(member.Id).Port}", "set:TickTimeMs=1000",
+                $"holders={options.HasHolders}",
             ],
             _ =>
             [
                 options.Application, $"members={founders}", $"key={KeyFile(options)}", $"silo={member.Id}",
-                $"first={member.Starts == 0}", $"soak={options.IsSoak}",
+                $"first={member.Starts == 0}", $"soak={options.IsSoak}", $"holders={options.HasHolders}",
 
                 // The host would otherwise watch its folder for new settings, and so see each write of each silo.
                 "hostBuilder:reloadConfigOnChange=false",
@@ -81,12 +82,23 @@ internal static class SiloCommand
             ],
         };
         string[] words = [.. network.Launcher(member.Id), .. arguments];
-        return new ProcessStartInfo(words[0], words[1..])
+        var start = new ProcessStartInfo(words[0], words[1..])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             WorkingDirectory = options.Folder,
         };
+        if (member.ClockAhead > TimeSpan.Zero)
+        {
+            // The loader replaces $LIB. The monotonic clock stays, because the witness goes by it.
+            start.Environment["LD_PRELOAD"] = "/usr/$LIB/faketime/libfaketimeMT.so.1";
+            start.Environment["FAKETIME"] = $"+{(int)member.ClockAhead.TotalSeconds}";
+            start.Environment["FAKETIME_DONT_FAKE_MONOTONIC"] = "1";
+            start.Environment["FAKETIME_FORCE_MONOTONIC_FIX"] = "0";
+            start.Environment["NO_FAKE_STAT"] = "1";
+        }
+
+        return start;
 
         static IEnumerable<string> Set(IEnumerable<string> all) =>
             all.SelectMany(one => (string[])["--set", $"Coord:{one}"]);

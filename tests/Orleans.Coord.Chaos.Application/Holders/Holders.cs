@@ -1,0 +1,112 @@
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Coord.Client;
+
+namespace ChaosApplication;
+
+/// <summary>
+/// Who holds what. Each holder has a session of its own, so that no other traffic hides what becomes of it. Each talks
+/// to one silo only, so that it cannot leave a silo that deceives it.
+/// </summary>
+public static class Holders
+{
+    private const string SharedSession = "inside-shared";
+    private const int FirstSiloPort = 21111;
+
+    private static readonly Habit[] _habits = Enum.GetValues<Habit>();
+
+    /// <summary>Adds a singleton that all silos of the application want.</summary>
+    public static void AddInside(ISiloBuilder silo) => AddSingleton(silo, new Role("inside-singleton", IsRival: false));
+
+    /// <summary>Holds a lock with the session that all parts of a silo share.</summary>
+    public static Task RunWithSharedSessionAsync(CoordDataSource source, string silo, CancellationToken stopping) =>
+        SessionHolder.RunAsync(source, new($"{SharedSession}@{silo}", IsRival: false), "lock", Habit.Idle, stopping);
+
+    /// <summary>Holds locks inside a silo, with further sessions that are made just like its shared one.</summary>
+    public static Task RunInsideAsync(
+        IServiceCollection registered, IServiceProvider services, string silo, CancellationToken stopping)
+    {
+        Func<IServiceProvider, object> newSource = registered
+            .Last(one => one.ServiceType == typeof(CoordDataSource) && !one.IsKeyedService).ImplementationFactory!;
+        return Task.WhenAll(_habits.Select(habit => SessionHolder.RunAsync(
+            (CoordDataSource)newSource(services),
+            new(SessionHolder.NameOf("inside", "lock", habit, silo), IsRival: false), "lock", habit, stopping)));
+    }
+
+    /// <summary>Runs the holders on the silos' ports, and all rivals, until the process is killed.</summary>
+    /// <param name="servers">The ports of the silos 1, 2 and so on.</param>
+    /// <param name="silosWithHolders">How many silos have holders inside.</param>
+    public static Task RunOutsideAsync(string[] servers, int silosWithHolders) => Task.WhenAll(
+    [
+        .. Enumerable.Range(1, servers.Length).SelectMany(silo => AtPortOf(silo, servers)),
+        .. Enumerable.Range(1, servers.Length).Select(silo => RunSingletonsAsync(silo, servers)),
+        .. Enumerable.Range(1, silosWithHolders).SelectMany(silo => RivalsOfInside(silo, servers)),
+    ]);
+
+    private static string OthersThan(int silo, string[] servers) =>
+        string.Join(',', servers.Where((_, index) => index != silo - 1));
+
+    private static IEnumerable<Task> AtPortOf(int silo, string[] servers)
+    {
+        (string own, string others) = (servers[silo - 1], OthersThan(silo, servers));
+        CoordDataSource ofRivals = CoordDataSource.Create(others);
+        foreach (bool isRival in (bool[])[false, true])
+        {
+            foreach ((string recipe, Habit habit) in SessionHolder.Recipes.SelectMany(_ => _habits, (a, b) => (a, b)))
+            {
+                var role = new Role(SessionHolder.NameOf("sdk", recipe, habit, $"{silo}"), isRival);
+                yield return SessionHolder.RunAsync(Source(), role, recipe, habit, CancellationToken.None);
+            }
+
+            // The short lease ends during a fault. The long one would end only by a wrong clock.
+            yield return LeaseHolder.RunAsync(Source(), new($"lease-short@{silo}", isRival), TimeSpan.FromSeconds(10));
+            yield return LeaseHolder.RunAsync(Source(), new($"lease-long@{silo}", isRival), TimeSpan.FromSeconds(
+                isRival ? 10 : 120));
+            yield return RunJobAsync(new($"job@{silo}", isRival), isRival ? others : own);
+
+            CoordDataSource Source() => isRival ? ofRivals : CoordDataSource.Create(own);
+        }
+    }
+
+    private static IEnumerable<Task> RivalsOfInside(int silo, string[] servers)
+    {
+        CoordDataSource source = CoordDataSource.Create(OthersThan(silo, servers));
+        return _habits.Select(habit => SessionHolder.NameOf("inside", "lock", habit, $"{silo}"))
+            .Append($"{SharedSession}@{silo}")
+            .Select(name => SessionHolder.RunAsync(source, new(name, IsRival: true), "lock", Habit.Idle, default));
+    }
+
+    private static Task RunJobAsync(Role role, string servers)
+    {
+        role.Announce();
+        HostApplicationBuilder builder = NewHost(servers);
+        builder.Services.AddSingleton(role).AddCoordJob<LongJob>("* * * * * *", job => job.Name = role.Name);
+        return builder.Build().RunAsync();
+    }
+
+    // Each is an Orleans cluster of its own, as after a split, so only the lock keeps two singletons apart.
+    private static Task RunSingletonsAsync(int silo, string[] servers)
+    {
+        HostApplicationBuilder builder = NewHost(servers[silo - 1]);
+        builder.UseOrleans(host =>
+        {
+            host.UseLocalhostClustering(FirstSiloPort + silo, gatewayPort: 0);
+            AddSingleton(host, new Role($"singleton@{silo}", IsRival: false));
+            AddSingleton(host, new Role($"singleton@{(silo % servers.Length) + 1}", IsRival: true));
+        });
+        return builder.Build().RunAsync();
+    }
+
+    private static void AddSingleton(ISiloBuilder silo, Role role)
+    {
+        role.Announce();
+        silo.AddCoordSingleton<IdleSingleton>(role.Name).Services.AddSingleton(role);
+    }
+
+    private static HostApplicationBuilder NewHost(string servers)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddCoordClient(client => client.ConnectionString = servers);
+        return builder;
+    }
+}

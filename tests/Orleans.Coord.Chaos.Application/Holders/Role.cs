@@ -1,0 +1,65 @@
+using System.Diagnostics;
+
+namespace ChaosApplication;
+
+/// <summary>
+/// One of the two who want a name. The holder keeps it for as long as it can. The rival waits for it at another silo,
+/// and soon gives it back. Both tell the witness again and again that they have it.
+/// </summary>
+/// <param name="Name">What they want. It ends with <c>@SILO</c>, the only silo that its holder talks to.</param>
+/// <param name="IsRival">Which of the two this is.</param>
+public sealed record Role(string Name, bool IsRival)
+{
+    private const int RivalLooks = 4;
+
+    private static readonly TimeSpan _look = TimeSpan.FromMilliseconds(250);
+
+    public string Path => $"/promises/{Name}";
+
+    /// <summary>Tells the witness that this name should have a holder whenever all is well.</summary>
+    public void Announce() => Facts.Print("contends", Stopwatch.GetTimestamp(), Name);
+
+    /// <summary>Acquires and holds again and again, whatever goes wrong.</summary>
+    public async Task RepeatAsync(Func<Task> acquireAndHold, CancellationToken stopping)
+    {
+        Announce();
+        for (; !stopping.IsCancellationRequested; await Task.Delay(IsRival ? 2000 : 500, CancellationToken.None))
+        {
+            try
+            {
+                await acquireAndHold();
+            }
+            catch (Exception e) when (!stopping.IsCancellationRequested)
+            {
+                Console.WriteLine($"{this} failed with {e.GetType().Name}: {e.Message.ReplaceLineEndings(" ")}");
+            }
+        }
+    }
+
+    /// <summary>Holds, and returns false if that ended with a loss.</summary>
+    /// <param name="token">The fencing token.</param>
+    /// <param name="isHeld">What the product says.</param>
+    /// <param name="stopping">Gives it up.</param>
+    /// <param name="lateLooks">
+    /// For an answer that a timer changes: it only counts for the moment so many looks ago. A busy machine delays that
+    /// timer and the looks alike.
+    /// </param>
+    public async Task<bool> HoldAsync(long token, Func<bool> isHeld, CancellationToken stopping, int lateLooks = 0)
+    {
+        Queue<long> moments = new(Enumerable.Repeat(Stopwatch.GetTimestamp(), lateLooks));
+        for (int looks = 0; !IsRival || looks < RivalLooks; looks++)
+        {
+            // The time is taken first, so a pause of this process never makes the hold look longer.
+            moments.Enqueue(Stopwatch.GetTimestamp());
+            if (!isHeld())
+            {
+                return false;
+            }
+
+            Facts.Print(IsRival ? "rival-holds" : "holding", moments.Dequeue(), Name, token: token);
+            await Task.Delay(_look, stopping);
+        }
+
+        return true;
+    }
+}

@@ -30,7 +30,7 @@ metadata: {name: web}
 spec:
   serviceName: web-members
   replicas: 3
-  # All pods start at once, because the first one waits for a second.
+  # All pods start at once, because a new cluster begins only when all its members run.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app: web, role: member}

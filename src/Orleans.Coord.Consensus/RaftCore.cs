@@ -6,7 +6,7 @@ namespace Orleans.Coord.Consensus;
 /// </summary>
 internal sealed class RaftCore
 {
-    private readonly Term? _rolledBackTo;
+    private readonly Term? _needsAllVotesThrough;
 
     /// <summary>Restores a member from its own storage.</summary>
     public RaftCore(RaftStart start, RaftOptions options)
@@ -15,7 +15,7 @@ internal sealed class RaftCore
         Id = start.Id;
         Tenure = start.Tenure;
         Options = options;
-        _rolledBackTo = start.RolledBackTo;
+        _needsAllVotesThrough = start.NeedsAllVotesThrough;
         HeartbeatTicks = options.HeartbeatTicks;
         Snapshot = start.Snapshot;
         Tracker = new ProgressTracker(Id);
@@ -73,7 +73,7 @@ internal sealed class RaftCore
     public bool HasCommittedInTerm => Leads && Log.TryGetTerm(Log.Commit, out Term term) && term == Term;
 
     /// <summary>See <see cref="RaftNode.NeedsAllVotes"/>.</summary>
-    public bool NeedsAllVotes => _rolledBackTo is { } term && Log.LastTerm <= term;
+    public bool NeedsAllVotes => _needsAllVotesThrough is { } term && Log.LastTerm <= term;
 
     /// <summary>The configuration whose quorum decides.</summary>
     public QuorumConfig DecidingConfig =>

@@ -94,7 +94,8 @@ public sealed class RaftNode
     /// <summary>
     /// Whether this member wins an election only with the votes of all voters. That is so after the stores were put
     /// back to copies of different ages, until the log has an entry of a later term. A majority of such copies may lack
-    /// committed entries, but only the newest log of all gets every vote (Raft paper, section 5.4.1).
+    /// committed entries, but only the newest log of all gets every vote (Raft paper, section 5.4.1). The same holds
+    /// for founders, because an empty store may be one that was wiped.
     /// </summary>
     internal bool NeedsAllVotes => _core.NeedsAllVotes;
 

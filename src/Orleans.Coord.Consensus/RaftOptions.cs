@@ -102,8 +102,8 @@ public sealed record RaftStart
     public required EntryReader ReadEntries { get; init; }
 
     /// <summary>
-    /// The term of the newest entry when an operator accepted this store as an old copy; null if that never happened.
-    /// See <see cref="RaftNode.NeedsAllVotes"/>.
+    /// The term of the newest entry when an operator accepted this store as an old copy, or when its member began to
+    /// found a group; otherwise null. See <see cref="RaftNode.NeedsAllVotes"/>.
     /// </summary>
-    internal Term? RolledBackTo { get; init; }
+    internal Term? NeedsAllVotesThrough { get; init; }
 }

@@ -271,6 +271,9 @@ public sealed class Replica
     /// <summary>What this member remembers about the others' data; null if its host keeps no such record.</summary>
     internal IPeerMemory? PeerMemory => _options.PeerMemory;
 
+    /// <inheritdoc cref="ReplicaOptions.StaysAlone"/>
+    internal bool StaysAlone => _options.StaysAlone;
+
     /// <inheritdoc cref="RaftNode.NeedsAllVotes"/>
     internal bool NeedsAllVotes => Raft.NeedsAllVotes;
 
@@ -304,13 +307,13 @@ public sealed class Replica
             LastIndex = log.LastIndex,
             NoConfigurationAfter = log.NoConfigurationAfter,
             ReadEntries = log.Read,
-            RolledBackTo = options.PeerMemory?.RolledBackTo,
+            NeedsAllVotesThrough = options.PeerMemory?.RolledBackTo ?? options.NeedsAllVotesThrough,
         };
         var raft = new RaftNode(start, options.Raft, random);
         CoordStateMachine machine = latest is null
             ? TreeLoader.Limit(new CoordStateMachine(), options)
             : TreeLoader.Known(tree?.Invoke() ?? TreeLoader.Read(snapshots, latest), latest, options);
-        if (peers is null)
+        if (peers is null || options.StaysAlone)
         {
             LoneMember.Require(raft.Configuration, options.Id);
         }

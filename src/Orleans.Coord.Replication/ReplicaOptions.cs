@@ -27,6 +27,18 @@ public sealed record ReplicaOptions
     public string? FirstMembers { get; init; }
 
     /// <summary>
+    /// A founder wins an election only with all votes, until its log has an entry after this term. Null for a member
+    /// of a group that has had a leader.
+    /// </summary>
+    public Term? NeedsAllVotesThrough { get; init; }
+
+    /// <summary>
+    /// Whether the settings name no other member. After the loss of its disk, such a member would begin a new tree
+    /// without asking anybody. So its group must not have other members, nor get any.
+    /// </summary>
+    public bool StaysAlone { get; init; }
+
+    /// <summary>
     /// Where the other members listen, according to the operator at this start. It applies until a member is moved
     /// while this one runs. For members that are missing here, the configuration's address applies.
     /// </summary>

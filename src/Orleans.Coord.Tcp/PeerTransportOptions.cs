@@ -121,6 +121,9 @@ public sealed record PeerTransportOptions
     /// <summary>Whether this member's tree has no znode of any client. It may wait for a moment.</summary>
     internal Func<bool> IsUnused { get; init; } = static () => false;
 
+    /// <summary>Whether this member has written the empty tree of a new group, and waits to be elected.</summary>
+    internal Func<bool> HasOnlyEmptyTree { get; init; } = static () => false;
+
     /// <summary>Finds a host's addresses. Tests replace it.</summary>
     internal Func<string, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
 

@@ -96,15 +96,22 @@ public static class DirectoryOwner
         }
     }
 
-    /// <summary>Makes a closed directory whose log is empty nobody's. Its next start is a first one.</summary>
+    /// <summary>Empties a closed directory that has nothing from a leader. Its next start is a first one.</summary>
     /// <exception cref="StorageException">A file cannot be deleted.</exception>
     internal static void Release(string directory, IDisk disk)
     {
         try
         {
             // VOTERS goes last. Until then, the directory starts as the member that it was.
-            string[] names = [FileNames.Refused, FileNames.Shown, FileNames.Peers, FileNames.Member, FileNames.Voters];
-            foreach (string name in names.Where(name => TextFile.Read(disk, directory, name) is not null))
+            string[] found = [.. disk.List(directory)];
+            string[] names =
+            [
+                .. found.Where(static name =>
+                    FileNames.IsSegment(name, out _) || FileNames.IsSnapshot(name, out _, out _)),
+                FileNames.Manifest, FileNames.Refused, FileNames.Shown, FileNames.Peers, FileNames.Member,
+                FileNames.Voters,
+            ];
+            foreach (string name in names.Intersect(found))
             {
                 disk.Delete(Path.Combine(directory, name));
                 disk.SyncDirectory(directory);

@@ -359,7 +359,7 @@ public sealed class RunningServersTests : IDisposable
         await client.CreateAsync("/big/one", new byte[50_000]);
         await client.CreateAsync("/small", new byte[50_000]);
         await Eventually.TrueAsync(
-            () => Directory.EnumerateFiles(_folder, "snapshot-*.snap").Any(), "a snapshot is taken");
+            () => Directory.GetFiles(_folder, "snapshot-*.snap").Length > 1, "a snapshot after the empty tree");
 
         Assert.True(await RunAsync("snapshot", "inspect", _folder, "--json") == ExitCode.Ok, Said);
         using JsonDocument answer = JsonDocument.Parse(_coord.Out.ToString());

@@ -9,20 +9,22 @@ public sealed class RestartTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory]
-    [InlineData(0)]
-    [InlineData(1)]
-    [InlineData(2)]
-    public async Task A_start_finds_all_writes_even_if_snapshots_are_damaged(int damaged)
+    [InlineData(2, 0)]
+    [InlineData(2, 1)]
+    [InlineData(1, 1)]
+    public async Task A_start_finds_all_writes_even_if_the_newest_snapshot_is_damaged(int taken, int damaged)
     {
         var options = new CoordServerOptions { DataDirectory = _folder };
         await using (CoordServer server = await CoordServer.StartAsync(options))
         {
             await using CoordClient writer = await PatientClient.ConnectAsync(server.ConnectionString);
-            for (int count = 1; count <= 2; count++)
+            for (int count = 1; count <= taken; count++)
             {
+                // At first, that is the empty tree.
+                string newest = Snapshots[0];
                 await writer.CreateAsync($"/{count}", new byte[1000]);
                 server.Silo.Replica.Pump.Inspect(static replica => replica.SnapshotSoon());
-                await Eventually.TrueAsync(() => Snapshots.Length == count, "a snapshot");
+                await Eventually.TrueAsync(() => Snapshots[0] != newest, "a snapshot");
             }
         }
 
@@ -37,6 +39,6 @@ public sealed class RestartTests : IDisposable
         await using CoordClient reader = await PatientClient.ConnectAsync(again.ConnectionString);
         Assert.Equal(damaged, again.Silo.Notes.Count);
         Assert.NotNull(await reader.ExistsAsync("/1"));
-        Assert.NotNull(await reader.ExistsAsync("/2"));
+        Assert.NotNull(await reader.ExistsAsync($"/{taken}"));
     }
 }

@@ -6,7 +6,7 @@ using Orleans.Hosting;
 
 namespace Orleans.Coord.Server.Tests;
 
-/// <summary>Two silos of an application with three members. The third stays down.</summary>
+/// <summary>Two silos of an application with three members. The third stays down after the founding.</summary>
 public sealed class TwoOfThreeSilos : IAsyncLifetime
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("coord-tenants-");
@@ -19,7 +19,7 @@ public sealed class TwoOfThreeSilos : IAsyncLifetime
         string key = Path.Combine(_folder.FullName, "key");
         await File.WriteAllTextAsync(key, Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
         string[] members = [.. FreePorts.Find(3).Select(static port => $"127.0.0.1:{port}")];
-        _silos = [.. members[..2].Select((address, index) =>
+        _silos = [.. members.Select((address, index) =>
         {
             HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
             builder.Services.AddCoordGrainClient(static options =>
@@ -32,6 +32,9 @@ public sealed class TwoOfThreeSilos : IAsyncLifetime
             })).Build();
         })];
         await Task.WhenAll(_silos.Select(static silo => silo.StartAsync()));
+        using IHost third = _silos[2];
+        _silos = _silos[..2];
+        await third.StopAsync();
     }
 
     public async Task DisposeAsync()

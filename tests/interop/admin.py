@@ -220,8 +220,9 @@ def test_waiting(folder):
         one.launch()
         suite.eventually(lambda: answers(one, "/livez", 200), "the silo to live")
         assert probe(one, "/readyz")[0] == 503
-        others[0].launch()
-        suite.eventually(lambda: answers(one, "/readyz", 200), "two of three to be ready")
+        for other in others:
+            other.launch()
+        suite.eventually(lambda: answers(one, "/readyz", 200), "it to be ready")
     finally:
         for member in (one, *others):
             member.destroy()

@@ -496,7 +496,7 @@ def test_copy_of_only_voter():
         write(first, "/early")
         first.stop()
         shutil.copytree(first.data, group.folder / "old")
-        first.start()
+        first.start(f"{alone},{group.second.member}")
         group.serve()
         others = [group.join(2), group.join(3)]
         write(first, "/acknowledged")
@@ -543,11 +543,10 @@ def test_missing_mounts():
 
 @suite.long_only
 def test_missing_mount_of_founder():
-    """the only first voter of a group that has grown stops if it starts with an empty directory"""
+    """the only first voter of a group that has grown stops if it starts with an empty directory and its first list"""
     with Keyed(["Coord:ReconfigEnabled=true", f"Coord:SuperDigest={membership.SUPER_DIGEST}"]) as group:
-        first = group.add(1)
+        first = group.begin_alone()
         alone = f"Coord:Members={first.member}"
-        group.serve()
         others = [group.join(2), group.join(3)]
         write(first, "/acknowledged")
         group.wait(lambda: all(shown(silo, first) for silo in others), "the others to remember its data")

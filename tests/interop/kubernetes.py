@@ -20,7 +20,7 @@ IMAGE = Path(__file__).parent / "image"
 CLAIM = """
 apiVersion: v1
 kind: PersistentVolumeClaim
-metadata: {name: data-coord-3}
+metadata: {name: data-coord-5}
 spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 """
 CERTIFICATES = {"tls.crt": "silos.pem", "tls.key": "silos-key.pem", "ca.crt": "ca.pem"}
@@ -49,31 +49,32 @@ def test_rendered():
         assert '"134217728"' in said, said
         assert "no longer use a database" in server.helm("install", "coord", CHART, "--set=database.secret=db", code=1)
         server.helm("install", "coord", CHART, "--set", "voters=1,replicas=1")
-        server.helm("upgrade", "coord", CHART, "--set", "voters=1,replicas=3")
-        for change in ("voters=3,replicas=3", "voters=1,replicas=1,host=standalone"):
+        assert "only one silo" in server.helm("upgrade", "coord", CHART, "--set", "voters=1,replicas=3", code=1)
+        server.helm("upgrade", "coord", CHART, "--set", "voters=3,replicas=5")
+        for change in ("voters=5,replicas=5", "voters=3,replicas=3,host=standalone"):
             said = server.helm("upgrade", "coord", CHART, "--set", change, code=1)
-            assert "began with host=orleans and voters=1" in said, said
-        upgrade = ("upgrade", "coord", CHART, "--set", "voters=1", "--set")
-        assert "would delete silos" in server.helm(*upgrade, "replicas=2", code=1)
+            assert "began with host=orleans and voters=3" in said, said
+        upgrade = ("upgrade", "coord", CHART, "--set", "voters=3", "--set")
+        assert "would delete silos" in server.helm(*upgrade, "replicas=4", code=1)
         server.kubectl("create", "serviceaccount", "default")
         server.kubectl("label", "namespace", "coord", "pod-security.kubernetes.io/enforce-")
-        server.kubectl("run", "coord-3", "--image=coord")
-        set_ready(server, "coord-3", "True")
-        assert "coord-3, which is still a member" in server.helm(*upgrade, "replicas=2,confirmScaleDown=true", code=1)
-        set_ready(server, "coord-3", "False")
+        server.kubectl("run", "coord-5", "--image=coord")
+        set_ready(server, "coord-5", "True")
+        assert "coord-5, which is still a member" in server.helm(*upgrade, "replicas=4,confirmScaleDown=true", code=1)
+        set_ready(server, "coord-5", "False")
         server.kubectl("patch", "statefulset", "coord", "--subresource=status", "--type=merge",
-                       '--patch={"status": {"replicas": 3, "readyReplicas": 2}}')
-        server.helm(*upgrade, "replicas=2,confirmScaleDown=true")
+                       '--patch={"status": {"replicas": 5, "readyReplicas": 4}}')
+        server.helm(*upgrade, "replicas=4,confirmScaleDown=true")
         server.kubectl("patch", "statefulset", "coord", "--subresource=status", "--type=merge",
-                       '--patch={"status": {"replicas": 2, "readyReplicas": 1}}')
-        assert "Only 1 of 2 silos are ready" in server.helm(*upgrade, "replicas=2", code=1)
-        server.helm(*upgrade, "replicas=2,updateStrategy=OnDelete")
+                       '--patch={"status": {"replicas": 4, "readyReplicas": 3}}')
+        assert "Only 3 of 4 silos are ready" in server.helm(*upgrade, "replicas=4", code=1)
+        server.helm(*upgrade, "replicas=4,updateStrategy=OnDelete")
         server.kubectl("create", "--filename=-", text=CLAIM)
-        assert "kubectl delete pvc data-coord-3" in server.helm(*upgrade, "replicas=3,updateStrategy=OnDelete", code=1)
+        assert "kubectl delete pvc data-coord-5" in server.helm(*upgrade, "replicas=5,updateStrategy=OnDelete", code=1)
         # No controller runs here that would release it.
-        server.kubectl("patch", "pvc", "data-coord-3", '--patch={"metadata": {"finalizers": null}}')
-        server.kubectl("delete", "pvc", "data-coord-3")
-        server.helm(*upgrade, "replicas=3,updateStrategy=OnDelete")
+        server.kubectl("patch", "pvc", "data-coord-5", '--patch={"metadata": {"finalizers": null}}')
+        server.kubectl("delete", "pvc", "data-coord-5")
+        server.helm(*upgrade, "replicas=5,updateStrategy=OnDelete")
 
 
 def set_ready(server, pod, status):

@@ -2,6 +2,7 @@
 """An ensemble that grows, loses a disk, is repaired and shrinks, as processes, by `./coord member`, under load."""
 
 import base64
+import functools
 import os
 import shutil
 import subprocess
@@ -100,6 +101,10 @@ class Group:
         self.folder = Path(tempfile.mkdtemp(prefix="interop-"))
         self.silos = {}
 
+    @functools.cached_property
+    def second(self):
+        return self.silo(self, 2)
+
     def __enter__(self):
         return self
 
@@ -120,9 +125,18 @@ class Group:
         return [silo.port for silo in self.silos.values() if silo.process.poll() is None]
 
     def add(self, number, *settings):
-        self.silos[number] = silo = self.silo(self, number)
+        self.silos[number] = silo = self.second if number == 2 else self.silo(self, number)
         silo.start(*settings)
         return silo
+
+    def begin_alone(self):
+        """Starts a group of one that may grow. For that, its silo must list a further member."""
+        first = self.add(1)
+        self.wait(lambda: first.mode() == "leader", "the first silo to serve")
+        first.stop()
+        first.start(f"Coord:Members={first.member},2={servers.HOST}:{self.second.peer_port}")
+        self.wait(lambda: first.mode() == "leader", "the first silo to serve again")
+        return first
 
     def wait(self, condition, what):
         try:
@@ -208,8 +222,7 @@ class Load:
 def test_life_of_an_ensemble():
     """one grows to three, a wiped disk is replaced, an observer is promoted, the leader is removed, all under load"""
     with Group() as group:
-        first = group.add(1)
-        group.wait(lambda: first.mode() == "leader", "the first silo to serve")
+        group.begin_alone()
         for number in (2, 3):
             group.join(number)
         with Load(group):
@@ -238,8 +251,7 @@ def test_life_of_an_ensemble():
 def test_wiped_disk():
     """a member whose disk was wiped is refused under its old id and waits; its data come back under a new one"""
     with Group() as group:
-        first = group.add(1)
-        group.wait(lambda: first.mode() == "leader", "the first silo to serve")
+        group.begin_alone()
         for number in (2, 3):
             group.join(number)
         wiped = group.silos[3]
@@ -260,8 +272,7 @@ def test_wiped_disk():
 def test_removal_that_waits():
     """a removed voter must keep running while a new one is absent, and it can be the survivor of a recovery"""
     with Group() as group:
-        first = group.add(1)
-        group.wait(lambda: first.mode() == "leader", "the first silo to serve")
+        first = group.begin_alone()
         for number in (2, 3):
             group.join(number)
         zkwire.Client(first.port).must(zkwire.create("/kept"))
@@ -284,8 +295,7 @@ def test_removal_that_waits():
 def test_promotion_without_address():
     """an observer is promoted although the list has no address for its clients"""
     with Group() as group:
-        first = group.add(1)
-        group.wait(lambda: first.mode() == "leader", "the first silo to serve")
+        first = group.begin_alone()
         second = group.add(2, "Coord:Join=true")
         client = zkwire.Client(first.port)
         client.send((zkwire.AUTH, zkwire.integer(0) + zkwire.text("digest") + zkwire.text(SUPER)))
@@ -305,8 +315,7 @@ def test_peer_tls():
     with tempfile.TemporaryDirectory(prefix="interop-") as folder:
         files = _certificates(Path(folder))
         with Group([f"Coord:PeerTls:{name}={path}" for name, path in files.items()]) as group:
-            first = group.add(1)
-            group.wait(lambda: first.mode() == "leader", "the first silo to serve")
+            first = group.begin_alone()
             group.join(2)
             group.settings = ()
             stranger = group.add(3, "Coord:Join=true")

@@ -95,8 +95,7 @@ def test_members_over_tls():
 def test_replaced_and_without_a_quorum():
     """a member whose data are lost is replaced in one step; without a quorum each server is shown as it is"""
     with membership.Group() as group:
-        first = group.add(1)
-        group.wait(lambda: first.mode() == "leader", "the first silo to serve")
+        first = group.begin_alone()
         for number in (2, 3):
             group.join(number)
         group.silos[3].kill()

@@ -295,9 +295,8 @@ def survive_faults(kind):
             print(f"      {what}", flush=True)
 
         cluster.found(c).await_line(r"Cannot link to member|\[212\]")
-        cluster.found(a).await_ready()
-        cluster.found(b).await_ready()
-        c.await_ready()
+        for machine in (cluster.found(a), cluster.found(b), c):
+            machine.await_ready()
         site.await_config(*(f"server.{n}={m.name}:2888:3888:participant;{m.name}:2181"
                             for n, m in enumerate((a, b, c), 1)))
         check(b, "a cold start")
@@ -376,10 +375,10 @@ def follow_the_page(kind):
 
     with Site() as site, site.writing():
         cluster = kind(site)
-        a, b, _, d, e, _ = site.machines
-        # The third of the first voters never comes.
-        for machine in (cluster.found(a), cluster.found(b)):
+        a, b, c, d, e, _ = site.machines
+        for machine in (cluster.found(a), cluster.found(b), cluster.found(c)):
             machine.await_ready()
+        c.wipe()
         site.await_config("server.3=")
         cluster.join(d, 4)
         if kind is not Standalone:
@@ -429,8 +428,9 @@ def test_bad_input():
         other = site.folder / "other.key"
         finish(PROGRAM, "key", "new", other)
         key = ("--key", site.key)
-        for machine in (a.up("--cluster", LIST, *key), b.up("--cluster", LIST, *key)):
+        for machine in [one.up("--cluster", LIST, *key) for one in (a, b, c)]:
             machine.await_ready()
+        c.wipe()
         c.up("--cluster", LIST).await_refusal("coord key new")
         c.up("--cluster", LIST, "--key", other).await_refusal("key is not that of a.example:2888 and b.example:2888")
         c.up("--cluster", "c.example,a.example,b.example", *key).await_refusal("The list of members differs")
@@ -453,15 +453,15 @@ def test_bad_input():
 def test_pods():
     """with the chart's settings, silos with certificates found a cluster, and one beyond the list joins it"""
     with Site() as site:
-        a, b, _, d, _, _ = site.machines
+        a, b, c, d, _, _ = site.machines
         files = site.folder / "certs"
         finish(CLI, "cert", files, "silos")
         tls = {"PeerTls:CertificateFile": files / "silos.pem", "PeerTls:KeyFile": files / "silos-key.pem",
                "PeerTls:CaFile": files / "ca.pem"}
-        for pod in (a, b, d):
+        for pod in (a, b, c, d):
             pod.up(Cluster=LIST, MemberAddress=pod.name, JoinIfUnlisted="true", SiloAddress=pod.address,
                    ClientAddress="*", **tls)
-        for pod in (a, b, d):
+        for pod in (a, b, c, d):
             pod.await_ready()
         site.await_config("server.4=d.example:2888:3888:observer;d.example:2181")
 

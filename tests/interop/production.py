@@ -7,6 +7,7 @@ import re
 import subprocess
 import sys
 import tempfile
+import types
 from pathlib import Path
 
 import application
@@ -96,7 +97,7 @@ def settings(machine, members, **more):
 
 
 def start(group):
-    """Enables the service everywhere at once: the first silo waits for a second."""
+    """Enables the service everywhere at once: each silo waits for the others."""
     processes = [machine.start("systemctl", "enable", "--now", "coord", stdin=subprocess.DEVNULL,
                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) for machine in group]
     for machine, process in zip(group, processes):
@@ -208,7 +209,9 @@ def test_majority_lost(site):
     assert "nothing was written" in said, said
     survivor.run(*words, "--yes")
     survivor.shell(f"mv {DATA} {DATA}.old && mv {DATA}.new {DATA}")
-    settings(survivor, {3: survivor})
+    planned = {3: survivor.name, 4: "g.example", 5: "h.example"}
+    listed = {number: types.SimpleNamespace(name=name) for number, name in planned.items()}
+    settings(survivor, listed)
     start([survivor])
     members = {3: survivor}
     for number, name in ((4, "g.example"), (5, "h.example")):
@@ -216,9 +219,8 @@ def test_majority_lost(site):
         members[number] = machine
         site.issue("certs", [name])
         site.trust(machine)
-        settings(machine, {3: survivor}, Join=True, MemberAddress=name)
+        settings(machine, listed)
         start([machine])
-        site.coord([survivor], "member", "promote", str(number), who="admin")
     group = list(members.values())
     site.serve(group)
     assert len(site.coord(group, "ls", "/app").split()) >= count

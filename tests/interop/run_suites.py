@@ -122,6 +122,7 @@ SUITES = {
     "namespace-operations": ("namespace_operations.py", "cluster", 40),
     "kazoo-namespace": ("kazoo_suite.py", "cluster", 30, "--namespace"),
     "lockouts": ("lockouts.py", "cluster", 40),
+    "founding": ("founding.py", "cluster", 20),
     "replacing": ("replacing.py", "cluster", 90),
     "many-namespaces": ("many_namespaces.py", "cluster", 20),
     "tenants": ("tenants.py", "cluster", 20),

@@ -128,9 +128,10 @@ def test_probes():
         # Only its presence counts. Nothing dials it.
         first = members.start(0, KUBERNETES_SERVICE_HOST=servers.HOST)
         first.await_line("podManagementPolicy: Parallel.*publishNotReadyAddresses: true")
-        second = members.start(1)
+        others = [members.start(1), members.start(2)]
         members.await_status(0, "GET", "/ready", 200)
-        second.signal(signal.SIGKILL)
+        for other in others:
+            other.signal(signal.SIGKILL)
         members.await_status(0, "GET", "/ready", 503)
         members.await_status(0, "GET", "/live", 200)
         members.start(1)

@@ -1,7 +1,8 @@
 # `orleans`: silos of an Orleans cluster, so applications can call grains too. `standalone`: only the ensemble.
 host: orleans
 
-# The number of voters: 1, 3, 5 or 7. It must never change. To add a voter later, use `coord member promote`.
+# The number of voters: 1, 3, 5 or 7. It must not change. To add a voter later, use `coord member promote`.
+# Only 1, which permits no further silo, can be raised with `orleans`. Delete the first pod after that upgrade.
 voters: 3
 # The number of silos. With `orleans`, the ones beyond `voters` are observers. With `standalone`, use the same number.
 replicas: 3

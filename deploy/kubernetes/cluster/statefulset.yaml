@@ -8,7 +8,7 @@ spec:
   # The pods are coord-1 to coord-3: their numbers are the silos' ids. Kubernetes 1.31 or newer.
   ordinals:
     start: 1
-  # All pods start at once, because an ensemble needs a majority to start.
+  # All pods start at once, because a new ensemble begins only when all its first members run.
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate

@@ -133,7 +133,8 @@ internal static class RecoverCommand
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"recovered: member {survivor.Id} of a new group at zxid 0x{survivor.Zxid:x} in {target}, verified. Start "
-            + $"it with --data {target}, then add members under new ids."));
+            + $"it with --data {target} and a list of all future members, in which the others have new ids: --cluster "
+            + $"{survivor.Id}=HOST,ID=HOST,ID=HOST. Then start the others with that list and empty directories."));
         return 0;
     }
 

@@ -2,7 +2,7 @@ using Orleans.Coord.Consensus;
 
 namespace Orleans.Coord.Replication;
 
-/// <summary>A member that runs without links to others.</summary>
+/// <summary>A member whose settings name no others.</summary>
 internal static class LoneMember
 {
     /// <summary>Refuses to run a member alone if its group has others.</summary>
@@ -13,8 +13,9 @@ internal static class LoneMember
         {
             throw new StorageException(
                 $"The data directory belongs to member {id} of a group: {Describe(group)}. This member cannot run "
-                + "alone. Start it with the members of its group and their key: --cluster 1=HOST,2=HOST,3=HOST --key "
-                + "FILE, or Coord:Members. Nothing is lost or changed.");
+                + "alone, because it would begin a second tree if it lost its disk. Start it with the members of its "
+                + "group and their key: --cluster 1=HOST,2=HOST,3=HOST --key FILE, or Coord:Members. Nothing is lost "
+                + "or changed.");
         }
     }
 

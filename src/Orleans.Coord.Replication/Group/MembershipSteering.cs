@@ -134,6 +134,12 @@ internal sealed class MembershipSteering(
             && HarmsNamespaces(next))
         && ProposeMembers(request);
 
+    /// <summary>Whether a reconfig adds a member although this one <see cref="ReplicaOptions.StaysAlone"/>.</summary>
+    public bool WouldGrowLoneMember(ReadOnlySpan<byte> body) => options.StaysAlone
+        && ReconfigRequest.TryRead(body, out ReconfigRequest request)
+        && tree.Machine.Ensemble.TryChange(request, 0, tree.Machine.FeatureLevel, out EnsembleConfig? next)
+        && next.Members.Any(member => member.Replica != options.Id);
+
     // The list removes a member at once, but the group may need its vote until that removal is committed.
     private bool ReturnsTooEarly(in ReconfigRequest request) =>
         request.ExpectedVersion != -1

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Replication;
 /// </summary>
 public interface IPeerMemory
 {
-    /// <inheritdoc cref="Consensus.RaftStart.RolledBackTo"/>
+    /// <summary>The newest entry's term when an operator accepted these data as an old copy; null if never.</summary>
     internal Term? RolledBackTo => null;
 
     /// <summary>Which holder of its id this member is. See <see cref="Tree.Tenures"/>.</summary>

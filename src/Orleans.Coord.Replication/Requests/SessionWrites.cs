@@ -146,7 +146,7 @@ internal sealed class SessionWrites(
         CommandOptions flags =
             (options.ExtendedTypes ? CommandOptions.ExtendedTypesAllowed : CommandOptions.None)
             | (options.EnforceQuota ? CommandOptions.EnforceQuota : CommandOptions.None);
-        if (request.Op == OpCode.Reconfig
+        if (request.Op == OpCode.Reconfig && !membership.WouldGrowLoneMember(body)
             && (options.ReconfigEnabled || session.Identities.Schemes.Contains("ensemble")))
         {
             if (membership.IsTooEarlyToJudge)

@@ -65,9 +65,9 @@ internal sealed class DiskLog(SiloDescription description, SiloOrleans? orleans,
             await DisposeAsync();
             Wal.DirectoryOwner.Release(description.Storage!.Path, description.Storage.Disk);
             throw new StartupException(
-                "This silo began with an empty directory while no other member answered. Now they do, and they know "
-                + $"member {description.Settings.ReplicaId} with other data. If its disk is not mounted, mount it. "
-                + "Otherwise start this silo again, and it replaces that member.");
+                "This silo began with an empty directory while no member with data answered. Now one does, and its "
+                + "group has begun already. If this silo's disk is not mounted, mount it. Otherwise start this silo "
+                + "again, and it joins that group.");
         }
 
         return await serving;
@@ -103,6 +103,6 @@ internal sealed class DiskLog(SiloDescription description, SiloOrleans? orleans,
 
         return false;
 
-        bool IsEmpty() => replica.Directory.Log.LastIndex.Value == 0 && replica.Directory.Snapshots.Latest is null;
+        bool IsEmpty() => Founding.IsEmpty(replica.Directory);
     }
 }

@@ -38,6 +38,7 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
         HasGrid = description.CarriesNamespaces,
         FirstMembers = options.Voters.Count == 0 ? null : members.TextOf(options.Voters),
         Peers = members.Others(_settings.Replica),
+        StaysAlone = description.Bootstrap is { ListsOnlyItself: true },
     };
 
     public IPeerTransport Open(ReplicaHost replica, PeerMemory memory, Beginning beginning)
@@ -64,6 +65,7 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
                 OpenStream = replica.Sockets.Open,
                 Peers = members.Others(_settings.Replica),
                 IsUnused = () => IsUnused(replica),
+                HasOnlyEmptyTree = () => Founding.HasOnlyEmptyTree(replica.Directory),
                 ServeKeyHolder = keyHolders.TryServe,
                 AdmitGuests = true,
                 TrustNetwork = _settings.TrustNetwork,

@@ -22,6 +22,10 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
         "Members refuse each other's data as old copies. Put the newest directories back. If all members were put back "
         + "to disk snapshots, stop them, and run `coord recover --accept-rollback --data FOLDER` on each";
 
+    private const string FoundingAdvice =
+        "This member has no data. A new group begins only when all its first members run with empty directories, so "
+        + "start them all. If the group has run before, mount this member's disk, or start the members that have data";
+
     private const string AllVotesAdvice =
         "After `coord recover --accept-rollback`, the first election needs every voter. Run that command on each, and "
         + "start them all. If one is gone for good, stop the others and delete their files ROLLBACK-*";
@@ -205,7 +209,12 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
             (string linked, string notLinked, string advice) = Links(raft);
             bool hasOldCopy = replica.PeerMemory is PeerMemory memory
                 && (memory.RefusedBy.Count > 0 || raft.Configuration.Voters.ToArray().Any(memory.IsOldCopy));
-            advice = replica.NeedsAllVotes ? AllVotesAdvice : hasOldCopy ? OldCopyAdvice : advice;
+            advice = hasOldCopy ? OldCopyAdvice : advice;
+            if (replica.NeedsAllVotes)
+            {
+                advice = replica.PeerMemory?.RolledBackTo is null ? FoundingAdvice : AllVotesAdvice;
+            }
+
             if (hasOldCopy && replica.PeerMemory is PeerMemory { RefusedBy: [] } own
                 && raft.Configuration.Voters.ToArray().All(id => id == raft.Id || own.IsOldCopy(id)))
             {

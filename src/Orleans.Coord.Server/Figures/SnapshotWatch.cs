@@ -50,7 +50,7 @@ internal sealed class SnapshotWatch(ILogger logger, SiloMeters meters)
             SiloLog.SnapshotTaken(
                 logger, snapshot.Index.Value, (long)Stopwatch.GetElapsedTime(0, ticks).TotalMilliseconds);
         }
-        else
+        else if (!Silo.Founding.IsEmptyTree(snapshot))
         {
             Installed++;
             SiloLog.SnapshotInstalled(logger, snapshot.Index.Value);

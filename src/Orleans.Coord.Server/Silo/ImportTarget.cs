@@ -60,6 +60,19 @@ internal sealed class ImportTarget : ILogStoreObserver
         FirstTree.Write(path, disk, machine.LastApplied, digest);
     }
 
+    /// <summary>Writes the first snapshot of an empty directory. After a crash, it has the tree or is empty.</summary>
+    /// <exception cref="StorageException">It cannot be written.</exception>
+    public static void Begin(DataDirectory directory, IEnumerable<ReplicaId> voters, CoordStateMachine tree, Term term)
+    {
+        var target = new ImportTarget();
+        directory.Start(target);
+        directory.Log.Append([], new HardState(term, ReplicaId.None, default), 1);
+        target.Run(directory);
+        target.Fill(
+            directory, tree,
+            new SnapshotMetadata(new LogIndex(tree.LastApplied), term, QuorumConfig.Create([.. voters]).Encode()));
+    }
+
     /// <summary>
     /// Gives a stopped member a snapshot from beyond the end of its log, as if a leader had sent it. After a crash, the
     /// member has either its old data or the new.

@@ -84,6 +84,8 @@ internal sealed class RunningSilo : IAsyncDisposable
             MemoryDefaults.Log(settings, loggers.CreateLogger("Orleans.Coord.Silo"));
         }
 
+        IReadOnlyList<ReplicaId> asked = links?.Voters ?? [settings.Replica];
+        Founding.Prepare(settings, storage, asked);
         var replica = ReplicaHost.Open(settings, storage, loggers, environment.Time, shared: environment.Shared);
         if (folder is not null)
         {
@@ -96,9 +98,9 @@ internal sealed class RunningSilo : IAsyncDisposable
         {
             RequireFounder(storage, settings.Replica);
             DirectoryOwner.Settle(storage.Path, storage.Disk, settings.Replica, settings.EnsembleName);
+            Term? founding = settings.IsOfNamespace ? null : Founding.TermBeforeFirstLeader(replica.Directory);
             bool isFirstRun = !FirstVoters.IsSettled(storage.Path, storage.Disk)
-                || replica.Directory.Log.LastIndex.Value == 0;
-            IReadOnlyList<ReplicaId> asked = links?.Voters ?? [settings.Replica];
+                || replica.Directory.Log.LastIndex.Value == 0 || founding is not null;
             IReadOnlyList<ReplicaId> voters = FirstVoters.Settle(storage.Path, storage.Disk, asked);
             memory = new PeerMemory(storage, parks: settings.IsOfNamespace);
             // It takes snapshots for operators and backups. They are files, so they need a disk.
@@ -112,6 +114,7 @@ internal sealed class RunningSilo : IAsyncDisposable
             ReplicaOptions options = ReplicaHost.OptionsOf(settings, settings.Replica, voters) with
             {
                 PeerMemory = memory,
+                NeedsAllVotesThrough = voters.Count > 0 ? founding : null,
                 SnapshotLogBytes = settings.SnapshotLogBytesFor(storage.Disk.FreeBytes(storage.Path)),
             };
             IPeerTransport? transport = links?.Open(

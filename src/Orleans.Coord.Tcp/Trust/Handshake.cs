@@ -266,6 +266,13 @@ internal sealed class Handshake(
     // A group begins in one way only. Members that have met are not asked again.
     private Verdict JudgeFounders(Hello hello)
     {
+        // The other member's group began without this one. The zxid of the empty tree would make it look newer.
+        if (hello.Data.LastIndex is > 0 and < long.MaxValue && !registry.Knows(hello.From)
+            && options.HasOnlyEmptyTree() && hello.Founders == _founders && hello.FirstTree == 0)
+        {
+            return Verdict.OtherFounders;
+        }
+
         bool isNew = hello.IsFirstRun || options.IsFirstRun || !registry.Knows(hello.From);
         bool tells = isNew && !hello.Founders.IsEmpty;
         // A known member with another tree has lost its directory, and the registry says so.
@@ -354,6 +361,7 @@ internal sealed class Handshake(
             "it has seen newer data of this member, so this data directory is an old copy. Unless the link comes "
             + "back at once, stop this member, put the newest directory back and start it again. If there is none, "
             + "give it an empty directory and a new id",
+        Verdict.OtherFounders when answer.Founders == _founders => DescribeLateFounder(answer.From),
         Verdict.OtherFounders =>
             $"its ensemble began with the members {answer.Founders}, but this member's with {_founders}. "
             + TwoGroups,
@@ -361,6 +369,10 @@ internal sealed class Handshake(
         Verdict.RunsAlready => DescribeClone(options.Self),
         _ => $"it refuses this member ({answer.Verdict}); its log says more",
     };
+
+    private static string DescribeLateFounder(ReplicaId member) =>
+        $"member {member} has no data and wants to found the group, but the group has begun already. If its disk is "
+        + "not mounted, mount it. Otherwise replace that member";
 
     private static string DescribeClone(ReplicaId member) =>
         $"another process is still linked as member {member}. After a crash, that ends within seconds. If it lasts, "
@@ -386,6 +398,7 @@ internal sealed class Handshake(
             $"member {hello.From} has less data than before, so its data directory is an old copy. Unless the link "
             + "comes back at once, stop it, put its newest directory back and start it again. If there is none, "
             + "remove it and add it under a new id with an empty directory",
+        Verdict.OtherFounders when hello.Founders == _founders => DescribeLateFounder(options.Self),
         Verdict.OtherFounders =>
             $"the ensemble of member {hello.From} began with the members {hello.Founders}, but this member's with "
             + $"{_founders}. {TwoGroups}",

@@ -32,7 +32,7 @@ internal sealed class Member(ReplicaId id, RaftOptions options, SafetyChecker ch
 
     public int ChunksReceived { get; private set; }
 
-    /// <summary>See <see cref="RaftStart.RolledBackTo"/>. It counts from the next start on.</summary>
+    /// <summary>See <see cref="RaftStart.NeedsAllVotesThrough"/>. It counts from the next start on.</summary>
     public Term? RolledBackTo { get; set; }
 
     public void Start(ulong seed)
@@ -46,7 +46,7 @@ internal sealed class Member(ReplicaId id, RaftOptions options, SafetyChecker ch
             FirstIndex = Store.FirstIndex,
             LastIndex = Store.LastIndex,
             ReadEntries = Store.Read,
-            RolledBackTo = RolledBackTo,
+            NeedsAllVotesThrough = RolledBackTo,
         };
         _node = new RaftNode(start, options with { Faults = faults }, new SplitMix64(seed));
     }

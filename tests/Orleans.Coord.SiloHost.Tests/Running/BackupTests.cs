@@ -368,6 +368,7 @@ public sealed class BackupTests : IDisposable
         using var client = Writer.Connect(ensemble, 3 - leader);
         bool isFirst = await running[0].Replica.AskAsync(replica => replica.Raft.Id.Value != leader);
         ReplicaHost follower = running[isFirst ? 0 : 1].Replica;
+        LogIndex first = await follower.AskAsync(static replica => replica.Raft.Log.BaseIndex);
         _ = Enumerable.Range(0, megabytes).Max(i => client.Create($"/large{i}", 1_000_000));
         _ = Enumerable.Range(0, 300).Max(i => client.Create($"/small{i}"));
         _ = Enumerable.Range(0, megabytes).Max(i => client.Create($"/more{i}", 1_000_000));
@@ -384,7 +385,7 @@ public sealed class BackupTests : IDisposable
             await Eventually.TrueAsync(() => follower.AskAsync(replica => !replica.IsSnapshotPending), "a snapshot");
         }
 
-        Assert.Equal(keeps, await follower.AskAsync(static replica => replica.Raft.Log.BaseIndex.Value == 0));
+        Assert.Equal(keeps, await follower.AskAsync(replica => replica.Raft.Log.BaseIndex == first));
 
         static T Note<T>(List<T> all, T one)
         {
@@ -405,12 +406,13 @@ public sealed class BackupTests : IDisposable
         };
         await silo.StartAndServeAsync();
         using var client = Writer.Connect(silo, 1);
+        long first = client.Create("/first");
         for (int i = 0; i < 6; i++)
         {
             await BackedUpAsync(silo, 1, client.Create($"/n{i}"));
         }
 
-        Assert.Equal(1, Assert.Single(await LinesAsync()).Pieces[0].First);
+        Assert.InRange(Assert.Single(await LinesAsync()).Pieces[0].First, 1, first);
     }
 
     [Fact]

@@ -133,9 +133,10 @@ public sealed class EnsembleFiguresTests
         Assert.False(figures.ContainsKey("zk_peer_state"));
         Assert.Contains("\nserverId=0\n", (await ensemble.AskAsync(1, "conf")).ReplaceLineEndings("\n"));
         long log = Directory.EnumerateFiles(ensemble.FolderOf(1), "log-*").Sum(file => new FileInfo(file).Length);
-        Assert.Equal($"datadir_size: 0\nlogdir_size: {log}\n", await ensemble.AskAsync(1, "dirs"));
+        long empty = new FileInfo(Assert.Single(Directory.GetFiles(ensemble.FolderOf(1), "snapshot-*"))).Length;
+        Assert.Equal($"datadir_size: {empty}\nlogdir_size: {log}\n", await ensemble.AskAsync(1, "dirs"));
         Assert.True(await ensemble.FigureAsync(1, "coord_disk_free_bytes") > 0);
-        Assert.Null(await ensemble.FigureAsync(1, "coord_snapshot_age_seconds"));
+        Assert.NotNull(await ensemble.FigureAsync(1, "coord_snapshot_age_seconds"));
         Assert.Empty(ensemble.Told(1, 300));
     }
 }

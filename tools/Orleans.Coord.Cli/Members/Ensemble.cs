@@ -38,8 +38,7 @@ internal static class Ensemble
             ? throw new CliException("The servers have a configuration that this program cannot read.")
             : config.IsEmpty
             ? throw new CliException(
-                "This server runs alone, or its group has no list of members yet. To let a single silo grow, "
-                + "restart it with --cluster and its own address, or with Coord:Members=1=HOST:PORT.")
+                $"This server runs alone, or its group has no list of members yet. {MembershipChange.HowToGrow}")
             : config;
     }
 

@@ -5,6 +5,11 @@ namespace Orleans.Coord.Cli;
 /// <summary>Changes the members of an ensemble, and explains refusals.</summary>
 internal static class MembershipChange
 {
+    /// <summary>What lets a single silo get other members.</summary>
+    public const string HowToGrow =
+        "A silo that lists only itself gets no other members. Restart it with --cluster (or Coord:Members) and a list "
+        + "of all future members, with itself first.";
+
     /// <summary>Makes a change, on condition that the configuration is still the one that was read.</summary>
     /// <param name="context">The command's context.</param>
     /// <param name="before">
@@ -38,7 +43,8 @@ internal static class MembershipChange
         {
             // The id of a removed member is refused too. That is not a usage error.
             int exitCode = e.Code == CoordErrorCode.BadArguments ? ExitCode.Failed : Failures.CodeOf(e.Code);
-            throw new CliException(Explain(e.Code), exitCode);
+            bool staysAlone = e.Code == CoordErrorCode.ReconfigDisabled && before.Members.Count() == 1;
+            throw new CliException(staysAlone ? $"{HowToGrow} {Explain(e.Code)}" : Explain(e.Code), exitCode);
         }
     }
 
@@ -51,9 +57,7 @@ internal static class MembershipChange
         CoordErrorCode.NoAuth =>
             "Only the super user may do that: --key FILE with the ensemble's key, or --auth super:PASSWORD. The silos' "
             + "setting Coord:SuperDigest holds that digest, which `coord member digest super:PASSWORD` prints.",
-        CoordErrorCode.Unimplemented =>
-            "This server runs alone. To let it grow, restart it with --cluster and its own address, or with "
-            + "Coord:Members=1=HOST:PORT.",
+        CoordErrorCode.Unimplemented => $"This server runs alone. {HowToGrow}",
         CoordErrorCode.NewConfigNoQuorum =>
             "The remaining voters that are up would not be a majority, so the ensemble would stop. Or a namespace "
             + "still needs that silo, which `coord namespace list` shows. Nothing was changed.",

@@ -1,6 +1,9 @@
 {{- if and (eq .Values.host "standalone") (ne (int .Values.replicas) (int .Values.voters)) }}
 {{- fail "With host=standalone every silo votes: give replicas and voters the same value. To add silos later, see docs/MEMBERSHIP.md." }}
 {{- end }}
+{{- if and (eq (int .Values.voters) 1) (gt (int .Values.replicas) 1) }}
+{{- fail "With voters=1 there can be only one silo: if it lost its volume, it would begin a second tree beside the others. Set voters=3 and at least three replicas. A release that has begun with voters=1 keeps its data: after the upgrade, delete its first pod, so that it restarts with the new list." }}
+{{- end }}
 {{- if lt (int .Values.replicas) (int .Values.voters) }}
 {{- fail "replicas is less than voters: the group would begin without some of its voters." }}
 {{- end }}
@@ -17,7 +20,8 @@
 {{- end }}
 {{- $host := get (dict "Coord__Cluster" "orleans" "Coord__Voters" "orleans" "Coord__Members" "standalone") .name }}
 {{- $voters := .value | default "" | splitList "," | len }}
-{{- if and $host (or (ne $host $.Values.host) (ne $voters (int $.Values.voters))) }}
+{{- $mayGrow := and (eq $voters 1) (eq .name "Coord__Cluster") }}
+{{- if and $host (or (ne $host $.Values.host) (and (not $mayGrow) (ne $voters (int $.Values.voters)))) }}
 {{- fail (printf "This ensemble began with host=%s and voters=%d. Keep both values. To change its voters, see docs/MEMBERSHIP.md." $host $voters) }}
 {{- end }}
 {{- end }}
@@ -59,7 +63,7 @@ spec:
   # The pods' numbers are the first members' ids, which start at 1. A member that has replaced itself has another.
   ordinals:
     start: 1
-  # All pods start at once, because an ensemble needs a majority to start.
+  # All pods start at once, because a new ensemble begins only when all its first members run.
   podManagementPolicy: Parallel
   updateStrategy:
     type: {{ .Values.updateStrategy | default "RollingUpdate" }}

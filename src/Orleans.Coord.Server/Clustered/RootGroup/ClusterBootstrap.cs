@@ -9,8 +9,8 @@ namespace Orleans.Coord.Server.Clustered;
 /// <summary>
 /// Finds in <c>Coord:Cluster</c>, which is the same on all machines, what belongs to this one: its addresses, its id,
 /// and the members that it dials. A data directory remembers its id. A silo without data asks the other members first.
-/// It founds the group with them only if they agree on the list and have never met a member with its id. Otherwise it
-/// would begin a second tree, or vote twice.
+/// It takes part in the <see cref="Founding"/> only if those that answer agree on the list, are empty, and have never
+/// met a member with its id. Otherwise it joins them.
 /// </summary>
 internal sealed partial class ClusterBootstrap
 {
@@ -64,12 +64,17 @@ internal sealed partial class ClusterBootstrap
         [_own with { Host = PeerSecurity.IsLoopback(_own.Host) ? _own.Host : "127.0.0.1" }, .. Others],
         prefersFirst: true);
 
+    /// <summary>Whether this silo would found a group without asking anybody, if it had no data.</summary>
+    public bool ListsOnlyItself => !Settings.Join && _list.Entries.Count == 1;
+
     /// <summary>Whether a new silo gets its id from the group. Otherwise it waits until an operator adds it.</summary>
     public bool AsksForId => _list.Own is null;
 
     private MemberPorts Ports => _ports!;
 
     private IEnumerable<ClusterEntry> Others => _list.Entries.Where(entry => entry.Id != _own.Id);
+
+    private int[] Ids => [.. _list.Entries.Select(static entry => entry.Id).Order()];
 
     /// <summary>The settings with the address and the ports of Orleans, where the operator has chosen none.</summary>
     /// <param name="settings">Checked settings.</param>
@@ -108,10 +113,9 @@ internal sealed partial class ClusterBootstrap
     public async Task<(int Id, bool Joins, Members Members)> SettleAsync(
         string name, ReplicaStorage storage, ILogger logger, CancellationToken cancelled)
     {
-        if ((storage.Disk is MemoryDisk || Directory.Exists(storage.Path))
-            && FirstVoters.Read(storage.Path, storage.Disk) is { } founders)
+        if (Founding.FirstVotersOf(storage) is { } founders)
         {
-            return Resume(storage, isFounder: founders.Count > 0);
+            return Resume(storage, founders);
         }
 
         if (_ports is null || (Settings.Join && !AsksForId))
@@ -129,11 +133,15 @@ internal sealed partial class ClusterBootstrap
         ClusterEntry own = IPAddress.TryParse(_own.Host, out IPAddress? any) && ListenAddress.IsWildcard(any)
             ? _own with { Host = ThisMachine.AddressFor(null, Others.Select(static one => one.Host)).ToString() }
             : _own;
-        var joiner = new Joiner(Ports, name, own, ClientsText, logger)
+        var joiner = new Joiner(Ports, name, own, ClientsText, storage, logger)
         {
             Replaces = Settings.ReplaceLostMember && !ThisMachine.MayBeAnother(_own.Host, ChosenAddress(Settings).Host),
         };
-        (int number, IEnumerable<ClusterEntry> members) = await joiner.JoinAsync([.. Others], cancelled);
+        if (await joiner.JoinAsync([.. Others], cancelled) is not var (number, members))
+        {
+            return await SettleAsync(name, storage, logger, cancelled);
+        }
+
         DirectoryOwner.SetTenure(storage.Path, storage.Disk, Tenures.Of(number));
         int id = Tenures.IdOf(number).Value;
         return (id, true, MembersOf(id, members));
@@ -159,12 +167,13 @@ internal sealed partial class ClusterBootstrap
     }
 
     /// <summary>
-    /// Whether the others know this founder's id with other data, or have removed it. A silo that has lost its disk
-    /// takes itself for a founder if no member answers at its start.
+    /// Whether the group has begun without this empty founder. A silo that has lost its disk takes itself for a founder
+    /// if no member with data answers at its start.
     /// </summary>
     public async Task<bool> IsTakenAsync(string name, ulong incarnation, CancellationToken cancelled) =>
         (await Ports.AskAsync(Others, cancelled)).Any(one => one.Member is { } other && other.Name == name
             && (other.HasRetired(_own.Id)
+                || (!other.IsEmpty && (_own.Id == Ids[0] || HasOtherFounders(other)))
                 || (other.Incarnations?.GetValueOrDefault(_own.Id, incarnation) ?? incarnation) != incarnation));
 
     // Empty without a fixed port for clients.
@@ -231,8 +240,9 @@ internal sealed partial class ClusterBootstrap
             $"Setting Coord:MemberAddress is '{settings.MemberAddress}'; it must be HOST or HOST:PORT, where the other "
             + "members reach this one.");
 
-    private (int Id, bool Joins, Members Members) Resume(ReplicaStorage storage, bool isFounder)
+    private (int Id, bool Joins, Members Members) Resume(ReplicaStorage storage, IReadOnlyList<ReplicaId> founders)
     {
+        bool isFounder = founders.Count > 0;
         if (_list.Own is not null && (isFounder || Settings.Join))
         {
             // Opening the directory checks that it is this member's.
@@ -259,7 +269,12 @@ internal sealed partial class ClusterBootstrap
         // The log knows the members that a joiner has met, and their addresses. Once ids have returned, those in the
         // list may belong to other machines.
         bool trustsList = !Settings.Join && DirectoryOwner.TenureOf(storage.Path, storage.Disk) == 0;
-        return (id, !isFounder || Settings.Join, MembersOf(id, trustsList ? Others : []));
+
+        // Members that joined a single founder may have got other ids than their places in a list that was made later.
+        bool isMisplaced = id != _own.Id && Ids.Contains(id);
+        bool hasGrown = founders.Count == 1 && _list.Entries.Count > 1;
+        return (
+            id, !isFounder || Settings.Join, MembersOf(id, trustsList && !isMisplaced && !hasGrown ? Others : []));
     }
 
     private async Task<bool> MayFoundAsync(string name, CancellationToken cancelled)
@@ -277,8 +292,11 @@ internal sealed partial class ClusterBootstrap
             throw new StartupException(why);
         }
 
-        return !answers.Any(one => one.Member?.HasUsed(_own.Id) == true);
+        return answers.All(one => one.Member is not { } other || (other.IsEmpty && !other.HasUsed(_own.Id)));
     }
+
+    private bool HasOtherFounders(MemberDescription other) =>
+        other.Founders.Length > 0 && !other.Founders.Order().SequenceEqual(Ids);
 
     private string? DifferenceOf(MemberAnswer answer, string name)
     {
@@ -288,15 +306,21 @@ internal sealed partial class ClusterBootstrap
         }
 
         string address = answer.Asked.Address;
-        string advice = "Use the same list, in the same order, on all first members. To add this machine to a cluster "
-            + $"that runs, use --join {address} instead.";
-        int[] ids = [.. _list.Entries.Select(static entry => entry.Id).Order()];
+        string advice = other.ListsOnlyItself
+            ? Joiner.HowToGrow(address)
+            : !AsksForId
+            ? "Use the same Coord:Members on all first members. To add this silo to a cluster that runs, set "
+                + "Coord:Join=true, and run `coord member add`."
+            : "Use the same list, in the same order, on all first members. To add this machine to a cluster that "
+                + $"runs, use --join {address} instead.";
+        // A member with data and the same list has been restarted with it, so that its group can grow.
+        bool grows = AsksForId && other.List.Length > 0 && !other.IsEmpty;
         return Joiner.OtherCluster(answer, name)
             ?? (_list.Own is null && other.List.Length > 0 && other.List != _list.ToString()
                 ? $"The list of members differs: {address} has {other.List}, but this silo has {_list}. {advice}"
-                : other.Founders.Length > 0 && !other.Founders.Order().SequenceEqual(ids)
+                : HasOtherFounders(other) && !grows
                 ? $"The data of {address} began with the members {string.Join(',', other.Founders)}, so this silo "
-                    + $"cannot found a cluster of {string.Join(',', ids)} with it. {advice}"
+                    + $"cannot found a cluster of {string.Join(',', Ids)} with it. {advice}"
                 : null);
     }
 

@@ -8,15 +8,17 @@ namespace Orleans.Coord.Server.Clustered;
 /// <summary>
 /// Gets a silo without data an id in a running group. If the group lists a member at this silo's address that nobody
 /// has met, the silo is that member: it has added itself, or an operator has. If the members have met that one, its
-/// data are missing, and the silo or an operator replaces it. If the group lists none, the silo adds itself as an
-/// observer.
+/// data are missing, and the silo or an operator replaces it. If the group lists none, the silo adds itself: as a
+/// voter if the members' settings have an entry for it that was never used, and otherwise as an observer.
 /// </summary>
 /// <param name="ports">Reaches the members.</param>
 /// <param name="name">The name of the group.</param>
 /// <param name="own">Where this silo will listen for members.</param>
 /// <param name="clients">Where it will listen for clients; may be empty.</param>
+/// <param name="storage">Its data directory, which is empty.</param>
 /// <param name="logger">Learns what the silo waits for.</param>
-internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntry own, string clients, ILogger logger)
+internal sealed partial class Joiner(
+    MemberPorts ports, string name, ClusterEntry own, string clients, ReplicaStorage storage, ILogger logger)
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
@@ -33,15 +35,22 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
                 + $"'{name}'. Correct the address, or Coord:ClusterId (Coord:EnsembleName on the standalone host)."
             : null;
 
+    /// <summary>What lets a member that lists only itself get other members.</summary>
+    public static string HowToGrow(string address) =>
+        $"{address} lists only itself, so it would begin a second tree if it lost its disk. Restart it with --cluster "
+        + "and a list of all future members, with itself first. Then start this silo with the same list.";
+
     /// <summary>Waits until the group lists this silo.</summary>
     /// <param name="seeds">Members to ask. Their ids do not matter.</param>
     /// <param name="cancelled">Ends the waiting.</param>
-    /// <returns>This silo's number (see <see cref="Tenures"/>), and the members.</returns>
+    /// <returns>
+    /// This silo's number (see <see cref="Tenures"/>), and the members. Null if a disk with data has been mounted.
+    /// </returns>
     /// <exception cref="StartupException">This silo cannot join that group.</exception>
-    public async Task<(int Number, IEnumerable<ClusterEntry> Members)> JoinAsync(
+    public async Task<(int Number, IEnumerable<ClusterEntry> Members)?> JoinAsync(
         ClusterEntry[] seeds, CancellationToken cancelled)
     {
-        while (true)
+        while (Founding.FirstVotersOf(storage) is null)
         {
             MemberAnswer[] answers = await ports.AskAsync(seeds, cancelled);
             RefuseOtherGroups(answers);
@@ -60,6 +69,8 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
             await Task.Delay(_hasChanged ? TimeSpan.Zero : _pause, cancelled);
             _hasChanged = false;
         }
+
+        return null;
     }
 
     private static IEnumerable<ClusterEntry> EntriesOf(EnsembleConfig config) =>
@@ -78,6 +89,11 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
             {
                 throw new StartupException(why);
             }
+
+            if (answer.Member is { ListsOnlyItself: true })
+            {
+                throw new StartupException($"This silo cannot join: {HowToGrow(answer.Asked.Address)}");
+            }
         }
     }
 
@@ -85,19 +101,23 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
     {
         MemberAnswer[] answers = await ports.AskAsync(EntriesOf(config), cancelled);
         MemberDescription[] members = [.. answers.Select(static one => one.Member).OfType<MemberDescription>()];
-        HashSet<long> voters = [.. config.Members.Where(static one => !one.IsObserver).Select(static one => one.Id)];
-        if (2 * members.Count(member => voters.Contains(member.Id)) <= voters.Count)
-        {
-            // A minority may not have met a member that has voted.
-            Tell(MemberPorts.TroublesOf(answers.Where(static one => one.Member is null)), Waits);
-            return null;
-        }
 
         // After a restart, the DNS may still give this pod's address for another one. So only a name replaces a member.
         MemberAnswer[] atPort = Array.FindAll(answers, one => one.Asked.Port == own.Port);
         MemberAnswer? named = Array.Find(
             atPort, one => one.Asked.Host.Equals(own.Host, StringComparison.OrdinalIgnoreCase));
         MemberAnswer? here = named ?? Array.Find(atPort, one => ThisMachine.AreSame(one.Asked.Host, own.Host));
+
+        // A minority may not have met a member that has voted. But half of the voters share one with each majority
+        // that this silo's own member was part of. That lets a second voter in.
+        HashSet<long> voters = [.. config.Members.Where(static one => !one.IsObserver).Select(static one => one.Id)];
+        int needed = (voters.Count + (here is not null && voters.Contains(here.Asked.Id) ? 1 : 2)) / 2;
+        if (members.Count(member => voters.Contains(member.Id)) < needed)
+        {
+            Tell(MemberPorts.TroublesOf(answers.Where(static one => one.Member is null)), Waits);
+            return null;
+        }
+
         if (here is { Member: not null })
         {
             throw new StartupException(
@@ -111,8 +131,18 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
             return listed;
         }
 
-        IEnumerable<int> used = members.SelectMany(static member => member.Met.Concat(member.Removed));
-        if ((FreshId([.. used, .. answers.Select(static one => one.Asked.Id)]) ?? newest.NextReturn) is not { } fresh)
+        HashSet<int> used =
+        [
+            .. members.SelectMany(static member => member.Met.Concat(member.Removed)),
+            .. answers.Select(static one => one.Asked.Id),
+        ];
+        if (here is null && own.Id != 0 && !used.Contains(own.Id))
+        {
+            await AddAsync(config, own.Id, isObserver: false, lost: null, cancelled);
+            return null;
+        }
+
+        if ((FreshId(used) ?? newest.NextReturn) is not { } fresh)
         {
             Tell("all 255 ids were used, and they return only from feature level 14 on; see docs/MEMBERSHIP.md", Waits);
             return null;
@@ -120,12 +150,13 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
 
         if (here is null)
         {
-            await AddAsync(config, fresh, lost: null, cancelled);
+            await AddAsync(config, fresh, isObserver: true, lost: null, cancelled);
             return null;
         }
 
         int lost = here.Asked.Id;
-        if (!Replaces || named is null)
+        bool lacksMount = Mounts.Above(storage.Path) < members.Min(static member => member.Mounts);
+        if (!Replaces || lacksMount || named is null)
         {
             string forClients = clients.Length > 0 ? clients : "PORT";
             string replace = $"{lost} {own with { Id = fresh }} --clients {forClients}";
@@ -137,7 +168,8 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
         }
         else
         {
-            await AddAsync(config, fresh, config.Find(new ReplicaId((byte)lost)), cancelled);
+            EnsembleMember former = config.Find(new ReplicaId((byte)lost))!;
+            await AddAsync(config, fresh, former.IsObserver, former, cancelled);
         }
 
         return null;
@@ -148,13 +180,14 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
         Enumerable.Range(1, byte.MaxValue).Except(used).OrderBy(id => id < used.Max()).Cast<int?>().FirstOrDefault();
 
     // The change is conditional, so two silos never get one id. The next round shows whether it has happened.
-    private async Task AddAsync(EnsembleConfig config, int number, EnsembleMember? lost, CancellationToken cancelled)
+    private async Task AddAsync(
+        EnsembleConfig config, int number, bool isObserver, EnsembleMember? lost, CancellationToken cancelled)
     {
         int id = Tenures.IdOf(number).Value;
         EnsembleMember self = EnsembleMember.ParseShort(
             $"{own with { Id = id }}{(clients.Length > 0 ? ";" : "")}{clients}")!;
         IEnumerable<EnsembleMember> next = config.Members.Where(member => member != lost)
-            .Append(self with { Id = number, IsObserver = lost?.IsObserver ?? true });
+            .Append(self with { Id = number, IsObserver = isObserver });
         var options = new CoordClientOptions();
         ports.Configure(options, EntriesOf(config).Select(static entry => entry.Address));
         await using var client = new CoordClient(options);
@@ -204,8 +237,8 @@ internal sealed partial class Joiner(MemberPorts ports, string name, ClusterEntr
     [LoggerMessage(
         524, LogLevel.Error,
         "The data directory is empty, but the cluster knows member {Id} at this address with data. If its disk is not "
-        + "mounted, stop this silo and mount it. If the disk was wiped or lost, this silo needs a new id, and waits "
-        + "until you run: coord member replace {Arguments} --key FILE")]
+        + "mounted, mount it, and this silo goes on. If the disk was wiped or lost, this silo needs a new id, and "
+        + "waits until you run: coord member replace {Arguments} --key FILE")]
     private static partial void DataIsMissing(ILogger logger, int id, string arguments);
 
     [LoggerMessage(

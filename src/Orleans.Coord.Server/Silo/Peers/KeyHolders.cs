@@ -27,6 +27,7 @@ internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHos
     public const string DescribeName = "describe." + EnsembleCertificate.HostName;
 
     private readonly Lock _gate = new();
+    private readonly int _mounts = Mounts.Above(replica.Directory.Path);
     private GatewayServer? _gateway;
 
     /// <summary>What the key proves.</summary>
@@ -72,7 +73,8 @@ internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHos
     {
         try
         {
-            MemberDescription description = await replica.AskAsync(Describe).WaitAsync(stopping);
+            MemberDescription description = await replica.AskAsync(Describe).WaitAsync(stopping)
+                with { Mounts = _mounts };
             await stream.WriteAsync(JsonSerializer.SerializeToUtf8Bytes(description), stopping);
             await stream.ShutdownAsync();
         }
@@ -92,6 +94,8 @@ internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHos
         [.. own.Machine.Ensemble.Removed.Select(static gone => (int)gone.Id)],
         own.CanServe ? Encoding.UTF8.GetString(own.Machine.Ensemble.ToText()) : "")
     {
+        IsEmpty = replica.Founders.Count > 0 && Founding.IsEmpty(replica.Directory),
+        ListsOnlyItself = own.StaysAlone,
         Returned = own.Machine.Ensemble.Returned,
         NextReturn = own.NextReturn,
         Heard = [.. AllIds.Where(Hears).Select(static id => (int)id.Value)],

@@ -26,6 +26,15 @@ internal sealed record MemberDescription(
     /// <summary>The number for a new member once all ids were used; null if none can return.</summary>
     public int? NextReturn { get; init; }
 
+    /// <summary>Whether it waits to found its group, and has no data yet.</summary>
+    public bool IsEmpty { get; init; }
+
+    /// <inheritdoc cref="Replication.ReplicaOptions.StaysAlone"/>
+    public bool ListsOnlyItself { get; init; }
+
+    /// <summary>How many mounts lead to its data directory; 0 if it does not say.</summary>
+    public int Mounts { get; init; }
+
     /// <summary>The number of an id's newest holder.</summary>
     public int NumberOf(int id) => (Returned ?? []).FirstOrDefault(number => Tenures.IdOf(number).Value == id, id);
 

@@ -79,8 +79,11 @@ internal static class Database
     }
 
     /// <summary>Creates what Orleans' clustering and grain storage need, or updates it. May be repeated.</summary>
+    /// <param name="connectionString">The database.</param>
+    /// <param name="clusterId">The cluster whose replicas move to an owner's log; null for none.</param>
+    /// <returns>What has moved; null for nothing.</returns>
     /// <exception cref="StartupException">The database cannot be reached or used. The message says why.</exception>
-    public static async Task InitializeAsync(string connectionString)
+    public static async Task<string?> InitializeAsync(string connectionString, string? clusterId = null)
     {
         try
         {
@@ -105,7 +108,9 @@ internal static class Database
                 await create.ExecuteNonQueryAsync();
             }
 
+            string? moved = clusterId is null ? null : await ReplicaRows.MoveAsync(connection, clusterId);
             await transaction.CommitAsync();
+            return moved;
         }
         catch (ArgumentException e)
         {

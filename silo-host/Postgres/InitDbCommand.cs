@@ -27,7 +27,12 @@ internal static class InitDbCommand
                 + "--set \"Coord:Database=Host=db.example;Database=coord;Username=coord;Password=...\".");
         }
 
-        await Database.InitializeAsync(settings.Database);
+        string? cluster = settings.IsInStore ? settings.ClusterId : null;
+        if (await Database.InitializeAsync(settings.Database, cluster) is { } moved)
+        {
+            Console.WriteLine("coord: " + moved);
+        }
+
         Console.WriteLine("coord: the database is ready for silos");
         return 0;
     }

@@ -1,5 +1,5 @@
 // An application with Orleans' own providers, which follows docs/MOVING-IN.md. Its clustering is the store's, unless it
-// is given `Cluster:Members`.
+// is given `Cluster:Members` without `Cluster:KeepClustering`.
 using System.Net;
 using Moving;
 using Orleans.Configuration;
@@ -19,11 +19,13 @@ builder.UseOrleans(silo =>
         silo.Configure<ClusterOptions>(ids => ids.ServiceId = "default");
         silo.UseCoordCluster(cluster => builder.Configuration.Bind("Cluster", cluster));
     }
-    else if (postgres is null)
+
+    bool hasOwnClustering = given["Cluster:Members"] is null || given.GetValue<bool>("Cluster:KeepClustering");
+    if (hasOwnClustering && postgres is null)
     {
         silo.UseRedisClustering(table => table.ConfigurationOptions = redis);
     }
-    else
+    else if (hasOwnClustering)
     {
         silo.UseAdoNetClustering(table => (table.Invariant, table.ConnectionString) = ("Npgsql", postgres));
     }

@@ -24,7 +24,8 @@ DEADLINE = zkwire.DEADLINE
 class Ensemble:
     """`./coord up --nodes 3` in a temporary folder, with the given host or the default."""
 
-    def __init__(self, settings=(), host=None):
+    def __init__(self, settings=(), host=None, data=None):
+        self._first_data = data
         self.options = [word for setting in settings for word in ("--set", setting)]
         if host:
             self.options += ["--host", host]
@@ -32,6 +33,8 @@ class Ensemble:
     def __enter__(self):
         self.folder = Path(tempfile.mkdtemp(prefix="interop-"))
         self.data = self.folder / "data"
+        if self._first_data:
+            shutil.copytree(self._first_data, self.data)
         self.log = self.folder / "log"
         first = servers.free_port(MEMBERS)
         self.ports = list(range(first, first + MEMBERS))

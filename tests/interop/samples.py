@@ -218,13 +218,19 @@ def guarded_tokens(group):
     return tokens
 
 
+def members_and_key(group):
+    """What an Orleans client needs to reach `--nodes 3`."""
+    ports = (group.data / "peer-ports").read_text().split()
+    return ",".join(f"{zkwire.HOST}:{port}" for port in ports), group.data / "ensemble.key"
+
+
 def test_orleans_client(group):
     """OrleansClient: clients of Orleans alone are configured, see each other and take turns, over the kill of a silo"""
     greeting = "/samples/orleans/greeting"
-    cluster = group.data / "cluster"
-    with Sample("OrleansClient", cluster, "ann", 50) as ann:
+    cluster = members_and_key(group)
+    with Sample("OrleansClient", *cluster, "ann", 50) as ann:
         ann.await_line("ann: the greeting is hello")
-        with Sample("OrleansClient", cluster, "bob", 50) as bob:
+        with Sample("OrleansClient", *cluster, "bob", 50) as bob:
             bob.await_line(r"bob: here are ann-\d+, bob-\d+")
             for worker in (ann, bob):
                 worker.await_line("has its turn")
@@ -242,8 +248,8 @@ def test_orleans_client(group):
 
 def test_orleans_client_after_pauses(group):
     """OrleansClient: a client works on after Orleans has dropped each silo once"""
-    cluster = group.data / "cluster"
-    with Sample("OrleansClient", cluster, "eve", 50) as eve:
+    cluster = members_and_key(group)
+    with Sample("OrleansClient", *cluster, "eve", 50) as eve:
         for number in range(1, ensemble.MEMBERS + 1):
             eve.await_line("has its turn", len(eve.lines))
             pid = group.pid(number)

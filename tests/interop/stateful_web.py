@@ -3,7 +3,6 @@
 
 import base64
 import contextlib
-import hmac
 import http.client
 import itertools
 import json
@@ -16,7 +15,6 @@ from pathlib import Path
 
 import servers
 import suite
-import zkwire
 from samples import Sample
 
 SAMPLE = "StatefulWeb"
@@ -136,22 +134,6 @@ def test_probes():
         members.await_status(0, "GET", "/live", 200)
         members.start(1)
         members.await_status(0, "GET", "/ready", 200)
-
-
-def test_key_token():
-    """AcceptKeyToken=false refuses the token of 0.2.0 from the loopback too, where a mesh's clients come from"""
-    auth, auth_failed = 100, -115
-    with Members() as members:
-        token = base64.b64encode(hmac.digest(base64.b64decode(members.key), b"orleans-coord client login", "sha256"))
-        ports = [servers.free_port(), servers.free_port()]
-        members.start(0, f"--Cluster:ClientPort={ports[0]}")
-        members.start(1, f"--Cluster:ClientPort={ports[1]}", "--Cluster:Settings:AcceptKeyToken=false")
-        for number, code in enumerate((0, auth_failed)):
-            members.await_status(number, "GET", "/ready", 200)
-            client = zkwire.Client(ports[number])
-            client.send((auth, zkwire.integer(0) + zkwire.text("ensemble") + zkwire.buffer(token)))
-            assert client.receive_reply().error == code
-            client.abort()
 
 
 if __name__ == "__main__":

@@ -51,7 +51,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} has writes that have not been committed for {{ printf \"%.0f\" $value }} s."
-          action: "Check the disks of the members, and the database if the replicas are in it."
+          action: "Check the disks of the members, or the store if the log is in one."
       - alert: CoordMemberLags
         expr: coord_member_lag > 10000
         for: 1m
@@ -142,7 +142,7 @@ groups:
         for: 15s
         labels: {severity: critical}
         annotations:
-          summary: "The database with the replicas does not answer {{ $labels.instance }}."
+          summary: "The database with the log does not answer {{ $labels.instance }}."
           action: "Check the database, and the network to it."
       - alert: CoordOutsideCluster
         expr: coord_health{check="outside_cluster"} > 0
@@ -150,7 +150,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} is not in its Orleans cluster, so Orleans clients cannot use it."
-          action: "Read its log. Check the database with the membership, and the network between the silos."
+          action: "Read its log. Check the clustering provider, and the network between the silos."
       - alert: CoordIdsShort
         expr: max by (job, namespace, service) (coord_health{check="ids_short"}) > 0
         labels: {severity: warning}

@@ -54,7 +54,7 @@ tests:
           - exp_labels: {severity: warning, job: coord, instance: a, check: outside_cluster}
             exp_annotations:
               summary: "a is not in its Orleans cluster, so Orleans clients cannot use it."
-              action: "Read its log. Check the database with the membership, and the network between the silos."
+              action: "Read its log. Check the clustering provider, and the network between the silos."
   - name: the reports on the namespaces are old, on one silo and then on all
     interval: 15s
     input_series:
@@ -177,7 +177,7 @@ tests:
           - exp_labels: {severity: critical, job: coord, instance: a}
             exp_annotations:
               summary: "a has writes that have not been committed for 20 s."
-              action: "Check the disks of the members, and the database if the replicas are in it."
+              action: "Check the disks of the members, or the store if the log is in one."
   - name: the backup's store is away
     interval: 15s
     input_series:

@@ -129,7 +129,7 @@ internal sealed partial class Health(string? state, IReadOnlyDictionary<string, 
     };
 
     private Found[] Database() => If(Of("coord_storage_answering") == 0, Bad(
-        "the database that has the replicas does not answer: writes wait for it",
+        "the database that has the log does not answer: writes wait for it",
         "Check the database, and the network to it."));
 
     private Found[] WritesStopped() => If(Of("coord_writes_stopped") > 0, Bad(

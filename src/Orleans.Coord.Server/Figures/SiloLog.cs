@@ -56,8 +56,8 @@ internal static partial class SiloLog
 
     [LoggerMessage(
         311, LogLevel.Information,
-        "Member {Member} was removed from the ensemble ({Text}). Its id cannot be used again. If its silo runs, keep "
-        + "it running until it logs event 411")]
+        "Member {Member} was removed from the ensemble ({Text}). If its silo runs, keep it running until it logs "
+        + "event 411")]
     public static partial void MemberRemoved(ILogger logger, long member, string text);
 
     [LoggerMessage(312, LogLevel.Information, "Member {Member} was changed: {Text}")]
@@ -220,9 +220,8 @@ internal static partial class SiloLog
 
     [LoggerMessage(
         411, LogLevel.Warning,
-        "This silo was removed from its ensemble. It no longer serves clients, and its id cannot be used again. Stop "
-        + "it. Delete its data directory once the others accept writes without it. To add this machine again, use a "
-        + "new id")]
+        "This silo was removed from its ensemble. It no longer serves clients. Stop it. Delete its data directory "
+        + "once the others accept writes without it. To add this machine again, use a new id")]
     public static partial void Removed(ILogger logger);
 
     [LoggerMessage(

@@ -41,7 +41,7 @@ internal static class StorageFigures
         if (surroundings.IsStorageAnswering() is { } isAnswering)
         {
             figures.Add(new(
-                "coord_storage_answering", Gauge, "1 if the database with the replicas answers.",
+                "coord_storage_answering", Gauge, "1 if the database with the log answers.",
                 isAnswering ? 1 : 0));
         }
         else

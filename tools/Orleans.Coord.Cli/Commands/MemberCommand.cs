@@ -77,7 +77,7 @@ internal sealed class MemberRemoveCommand : CliCommand
     public override string Name => "remove";
 
     /// <inheritdoc/>
-    public override string Summary => "Move a member's namespaces away and remove it; its id cannot be used again";
+    public override string Summary => "Move a member's namespaces away and remove it for good";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -104,8 +104,8 @@ internal sealed class MemberRemoveCommand : CliCommand
         }
 
         context.Note(
-            $"member {member.Id} is removed, and its id cannot be used again. Stop that silo. Delete its data once "
-            + "the others accept writes without it");
+            $"member {member.Id} is removed. Stop that silo. Delete its data once the others accept writes "
+            + "without it");
         return ExitCode.Ok;
     }
 

@@ -17,17 +17,27 @@ public static class CoordGrainServiceCollectionExtensions
     /// You can also inject <see cref="CoordNamespaces"/>.
     /// </summary>
     /// <param name="services">The services of an Orleans client or silo.</param>
-    /// <param name="configure">Sets options. Options that name servers have no effect.</param>
+    /// <param name="configure">Sets options, after those of earlier calls. Options that name servers have no effect.
+    /// </param>
     public static IServiceCollection AddCoordGrainClient(
         this IServiceCollection services, Action<CoordClientOptions>? configure = null)
     {
+        if (configure is not null)
+        {
+            services.AddSingleton(new GrainClientSetup(configure));
+        }
+
         services.TryAddSingleton<GatewayConnections>();
         services.TryAddEnumerable(
             ServiceDescriptor.Singleton<IPostConfigureOptions<ClientConnectionOptions>, WatchGateways>());
-        services.TryAddSingleton(provider =>
+        services.TryAddSingleton(static provider =>
         {
             var options = new CoordClientOptions();
-            configure?.Invoke(options);
+            foreach (GrainClientSetup setup in provider.GetServices<GrainClientSetup>())
+            {
+                setup.Configure(options);
+            }
+
             options.LoggerFactory ??= provider.GetService<ILoggerFactory>();
             options.ApplicationClock = provider.GetService<TimeProvider>();
             options.Owner = provider.GetService<ISessionOwner>();
@@ -44,3 +54,6 @@ public static class CoordGrainServiceCollectionExtensions
             options.ConfigureConnection(gateways.WatchOutbound);
     }
 }
+
+/// <summary>Sets options of the data source. All of these run in the order of their registration.</summary>
+internal sealed record GrainClientSetup(Action<CoordClientOptions> Configure);

@@ -8,7 +8,8 @@
 //     dotnet run --project samples/StoreCluster -- name=ann address=127.0.0.1 port=11111 urls=http://localhost:8081
 //
 // Stop or kill any silo: the others keep their locks. Stop all and start one: the count and the tokens go on.
-// In a container, only redis=HOST:PORT is needed. /health says whether the silo can reach the log's owner.
+// In a container, only redis=HOST:PORT is needed. /ready is for the pod's readiness probe. /health is for alerts: it
+// also fails while the store is away, and then on all silos.
 using System.Net;
 using Orleans.Configuration;
 using StackExchange.Redis;
@@ -32,7 +33,7 @@ builder.UseOrleans(silo =>
     });
 
     // What it adds.
-    silo.AddRedisGrainStorage("coord", store => (store.ConfigurationOptions, store.DeleteStateOnClear) = (redis, true))
+    silo.AddRedisGrainStorage("coord", store => store.ConfigurationOptions = redis)
         .AddCoord(coord => coord.GrainStorage = "coord")
         .AddCoordSingleton<Counter>();
 });
@@ -42,4 +43,5 @@ builder.Services.AddHealthChecks().AddCoordOwner();
 
 WebApplication app = builder.Build();
 app.MapHealthChecks("/health");
+app.MapHealthChecks("/ready", new() { Predicate = _ => false });
 await app.RunAsync();

@@ -19,5 +19,5 @@ spec:
             - {name: redis, value: "redis:6379"}
             - {name: address, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
           ports: [{name: http, containerPort: 8080}]
-          readinessProbe: {httpGet: {path: /health, port: http}, periodSeconds: 2, timeoutSeconds: 5}
+          readinessProbe: {httpGet: {path: /ready, port: http}, periodSeconds: 2, timeoutSeconds: 5}
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Server;
 using Orleans.Storage;
@@ -34,7 +35,11 @@ internal sealed class SharedStore
 
     public bool IgnoresEtags { get; set; }
 
-    public bool KeepsClearedRows { get; set; }
+    /// <summary>So many further calls get a dead connection, and never an answer.</summary>
+    public ConcurrentBag<bool> DeadConnections { get; } = [];
+
+    /// <summary>How often a state was cleared.</summary>
+    public int Clears { get; private set; }
 
     public long Writes => Interlocked.Read(ref _etags);
 
@@ -58,10 +63,16 @@ internal sealed class SharedStore
         }
     }
 
-    /// <summary>One silo's provider, with Orleans' default serializer.</summary>
+    /// <summary>One silo's provider, which finds its serializer as Orleans' own do.</summary>
     public IGrainStorage For(IServiceProvider silo) => new Provider(
         this, silo.GetRequiredService<ILocalSiloDetails>().SiloAddress,
-        silo.GetRequiredService<IGrainStorageSerializer>());
+        silo.GetRequiredService<IOptionsMonitor<ProviderOptions>>().Get("log").GrainStorageSerializer
+            ?? silo.GetRequiredService<IGrainStorageSerializer>());
+
+    private sealed class ProviderOptions : IStorageProviderSerializerOptions
+    {
+        public IGrainStorageSerializer GrainStorageSerializer { get; set; } = null!;
+    }
 
     private sealed class Provider(SharedStore store, SiloAddress silo, IGrainStorageSerializer serializer)
         : IGrainStorage, ILifecycleParticipant<ISiloLifecycle>
@@ -107,7 +118,8 @@ internal sealed class SharedStore
         public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> grainState) => CallAsync(() =>
         {
             Put($"{grainId}", null, grainState.ETag);
-            _ = store.KeepsClearedRows || store._rows.Remove($"{grainId}");
+            store._rows.Remove($"{grainId}");
+            store.Clears++;
         });
 
         private string Put(string key, BinaryData? data, string? etag)
@@ -124,6 +136,7 @@ internal sealed class SharedStore
         private async Task CallAsync(Action call, bool starts = false)
         {
             await Task.Yield();
+            await (store.DeadConnections.TryTake(out _) ? new TaskCompletionSource().Task : Task.CompletedTask);
             Assert.True(starts || _isStarted);
             if (store.IsAway || store.CutOff.ContainsKey(silo))
             {
@@ -151,10 +164,15 @@ internal sealed class StoreCluster : IAsyncDisposable
         builder.ConfigureSilo((_, silo) =>
         {
             silo.Services.AddSingleton<ILoggerFactory>(Log).AddHealthChecks().AddCoordOwner();
+            if (!HasCoord)
+            {
+                return;
+            }
+
             silo.Services.AddKeyedSingleton("log", (services, _) => store.For(services));
             silo.Services.AddSingleton(static services =>
                 (ILifecycleParticipant<ISiloLifecycle>)services.GetRequiredKeyedService<IGrainStorage>("log"));
-            silo.Services.AddCoordGrainClient(Patient);
+            silo.Services.AddCoordGrainClient(Client);
             // On a busy machine no silo may be declared dead, because it would end the tests' process.
             silo.Configure<ClusterMembershipOptions>(static options => options.ProbeTimeout = Eventually.Patience)
                 .Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = Eventually.Patience);
@@ -171,6 +189,12 @@ internal sealed class StoreCluster : IAsyncDisposable
 
     /// <summary>Further options of the silos that start from now on.</summary>
     public Action<CoordSiloOptions> Coord { get; set; } = static _ => { };
+
+    /// <summary>The options of their sessions.</summary>
+    public Action<CoordClientOptions> Client { get; set; } = Patient;
+
+    /// <summary>Whether they call <c>AddCoord</c> at all.</summary>
+    public bool HasCoord { get; set; } = true;
 
     /// <summary>Further services of the silos that start from now on.</summary>
     public Action<ISiloBuilder> Silo { get; set; } = static _ => { };

@@ -12,14 +12,17 @@ public sealed class WrongStoreTests
 
     [Theory]
     [InlineData("etags", "Choose a provider that checks etags")]
-    [InlineData("rows", "Set DeleteStateOnClear = true")]
-    [InlineData("size", "must take records of 128 KiB")]
-    [InlineData("right", "the right to read, write and delete")]
+    [InlineData("28P01", "Correct the account, the password and the database")]
+    [InlineData("3D000", "Correct the account, the password and the database")]
+    [InlineData("42S02", "Create Orleans' tables")]
+    [InlineData("size", "must take records of 60 KiB")]
+    [InlineData("right", "the right to read, insert and update")]
     public async Task A_wrong_store_gets_no_log(string fault, string cure)
     {
-        (_store.IgnoresEtags, _store.KeepsClearedRows) = (fault == "etags", fault == "rows");
+        _store.IgnoresEtags = fault == "etags";
         _store.Refuses = bytes => fault == "right" ? new Denied()
-            : fault == "size" && bytes > 100_000 ? new ArgumentException("Data too large to write to the table")
+            : char.IsDigit(fault[0]) ? new Denied(fault)
+            : fault == "size" && bytes > 50_000 ? new ArgumentException("Data too large to write to the table")
             : null;
         await using var cluster = new StoreCluster(_store);
         InProcessSiloHandle silo = await cluster.StartAsync();
@@ -36,7 +39,7 @@ public sealed class WrongStoreTests
         InProcessSiloHandle silo = await cluster.StartAsync();
         CoordHandle hold = await SourceOf(silo).CreateLock("/held").AcquireAsync().Soon();
         _store.Refuses = static _ => new Denied();
-        await SaysAsync(silo, "the right to read, write and delete");
+        await SaysAsync(silo, "the right to read, insert and update");
         _store.Refuses = static _ => null;
         await StoreClusterTests.NextTokenAsync(silo);
         Assert.False(hold.HandleLostToken.IsCancellationRequested);
@@ -65,9 +68,21 @@ public sealed class WrongStoreTests
         Assert.StartsWith($"Setting Coord:{name} has no effect with `AddCoord`", refusal.Message);
     }
 
-    private sealed class Denied() : DbException("permission denied for table orleansstorage")
+    [Fact]
+    public async Task A_snapshot_to_import_that_is_missing_or_damaged_is_refused()
     {
-        public override string SqlState => "42501";
+        string file = Path.GetTempFileName();
+        await File.WriteAllTextAsync(file, new string('x', 1000));
+        await using var cluster = new StoreCluster(_store) { Coord = coord => coord.Settings["ImportSnapshot"] = file };
+        await SaysAsync(await cluster.StartAsync(), "of Coord:ImportSnapshot cannot be imported");
+
+        File.Delete(file);
+        Assert.Contains("there is no such file", $"{await Record.ExceptionAsync(cluster.StartAsync)}");
+    }
+
+    private sealed class Denied(string state = "42501") : DbException("permission denied for table orleansstorage")
+    {
+        public override string SqlState => state;
     }
 }
 
@@ -149,19 +164,37 @@ public sealed class StoreSizeTests
         Assert.True(store.Writes - writes >= 300);
         Assert.Equal(rows, store.Rows.Count);
 
-        // Their payload alone would not make a snapshot due. They fill 40 blocks, and a segment has 16.
-        for (int i = 0; i < 5000; i++)
+        // Their payload alone would not make a snapshot due. Each round fills three segments.
+        var counts = new List<int>();
+        for (int round = 0; round < 3; round++)
         {
-            await client.SetAsync("/counter", new byte[] { 1 });
+            for (int i = 0; i < 6000; i++)
+            {
+                await client.SetAsync("/counter", new byte[] { 1 });
+            }
+
+            counts.Add(store.Rows.Count);
         }
 
-        await Eventually.TrueAsync(
-            async () =>
-            {
-                // A quiet log gets a snapshot anyway.
-                await Task.WhenAll(client.SetAsync("/counter", new byte[] { 1 }), Task.Delay(100));
-                return store.Rows.Count < 30;
-            },
-            "the first segment is deleted");
+        // A round writes a hundred blocks.
+        Assert.InRange(counts[2], counts[0], counts[0] + 70);
+        Assert.Equal(0, store.Clears);
+    }
+
+    [Fact]
+    public async Task Each_record_fits_into_the_BLOB_of_MySQL()
+    {
+        var store = new SharedStore
+        {
+            Refuses = static bytes => bytes > ushort.MaxValue ? new ArgumentException("Data too large") : null,
+        };
+        await using var cluster = new StoreCluster(store);
+        InProcessSiloHandle silo = await cluster.StartAsync();
+        await ServingAsync(silo);
+        byte[] noise = System.Security.Cryptography.RandomNumberGenerator.GetBytes(900_000);
+        await (await SourceOf(silo).GetAsync()).CreateAsync("/noise", noise).Soon();
+        await cluster.StopAsync(silo);
+        silo = await cluster.StartAsync();
+        Assert.Equal(noise, (await (await SourceOf(silo).GetAsync()).GetAsync("/noise")).Data.ToArray());
     }
 }

@@ -1,14 +1,16 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Text;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace ChaosApplication;
 
 /// <summary>
-/// Serves the application's health check on any path, and on /mode whether this silo owns the log. It uses no
-/// <see cref="HttpListener"/>, whose start can fail if a caller connects at that moment.
+/// Serves the application's health check on any path, and on /mode whether this silo owns the log. After
+/// /fill-pool/SECONDS, slow queries hold the store's pool. It uses no <see cref="HttpListener"/>, whose start can fail
+/// if a caller connects at that moment.
 /// </summary>
 internal static class Probes
 {
@@ -38,6 +40,11 @@ internal static class Probes
             while (await request.ReadLineAsync() is { Length: > 0 })
             {
                 // Unread headers would turn the close into a reset.
+            }
+
+            if (path?.Split('/') is [_, "fill-pool", var length] && int.TryParse(length, out int seconds))
+            {
+                _ = Stores.FillPoolAsync(services.GetRequiredService<IConfiguration>()["connection"]!, seconds);
             }
 
             HealthReport report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync();

@@ -23,10 +23,11 @@ builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter("Orleans.Coord", Log
     .AddSimpleConsole(console => console.SingleLine = true);
 builder.UseOrleans(silo =>
 {
-    silo.Configure<ClusterOptions>(ids => ids.ClusterId = ids.ServiceId = given["service"] ?? "chaos")
+    string service = given["service"] ?? "chaos";
+    silo.Configure<ClusterOptions>(ids => (ids.ClusterId, ids.ServiceId) = (given["cluster"] ?? service, service))
         .ConfigureEndpoints(IPAddress.Parse(address), given.GetValue<int>("port"), gatewayPort: 0)
         .UseRedisClustering(redis => redis.ConfigurationOptions = ConfigurationOptions.Parse(given["clustering"]!))
-        .AddStore(given["store"]!, given["connection"]!, given.GetValue("deletes", true))
+        .AddStore(given["store"]!, given["connection"]!, given.GetValue("deletes", false))
         .AddCoord(coord =>
         {
             coord.GrainStorage = Stores.Name;
@@ -58,6 +59,7 @@ CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLi
 CoordDataSource coord = host.Services.GetRequiredService<CoordDataSource>();
 _ = Holders.RunWithSharedSessionAsync(coord, given["silo"]!, stopping);
 _ = hasHolders ? Holders.RunInsideAsync(builder.Services, host.Services, given["silo"]!, stopping) : null;
+_ = Holders.RunCrowdAsync(builder.Services, host.Services, given["silo"]!, given.GetValue<int>("crowd"), stopping);
 if (!isIdle)
 {
     IZnodeGrain znode = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IZnodeGrain>("/by-grain");

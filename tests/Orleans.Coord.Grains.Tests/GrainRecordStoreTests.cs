@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Npgsql;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Server.Owner;
 using Orleans.Coord.SiloHost;
 using Orleans.Coord.SiloHost.Postgres;
 using Orleans.Coord.Wal;

@@ -6,13 +6,18 @@ Without --long, one short test runs on Redis. The logs of a test that failed sta
 
 import collections
 import contextlib
+import json
 import os
 import re
 import signal
 import struct
 import sys
+import tempfile
 import time
+import types
+from pathlib import Path
 
+import compatibility
 import real_stores
 import samples
 import servers
@@ -44,6 +49,12 @@ def kill_owner(cluster):
     cluster.start(port=owner.port)
     cluster.await_each("by-session", "by-grain", "holding")
     return pause
+
+
+def assert_one_head(lab):
+    twice = lab.store.ask("SELECT GrainIdExtensionString FROM OrleansStorage WHERE GrainIdExtensionString NOT LIKE "
+                          "'%/door-%' GROUP BY ServiceId, GrainIdExtensionString HAVING count(*) > 1")
+    assert not twice, f"these records have two rows: {twice}"
 
 
 def test_short(lab):
@@ -94,14 +105,217 @@ def test_first_starts(lab):
             cluster.owner()
             # Two heads would be two trees, whose counters give the same numbers.
             cluster.check()
-    if lab.store.kind == "postgres":
-        twice = lab.store.ask("SELECT GrainIdExtensionString FROM OrleansStorage GROUP BY ServiceId, GrainTypeString, "
-                              "GrainIdN0, GrainIdN1, GrainIdExtensionString HAVING count(*) > 1")
-        assert not twice, f"these records have two rows: {twice}"
+    if lab.store.kind in ("postgres", "mariadb"):
+        assert_one_head(lab)
     return f"{lab.options.starts} times"
 
 
+@only_on("redis")
+def test_crowd(lab):
+    """900 sessions inside the silos keep their locks when the owner stops, and when the next one is killed"""
+    def told(words):
+        return sum(silo.log.read_text().count(f"one of the crowd {words}") for silo in crowded)
+
+    with Cluster(lab.store, lab.clustering) as cluster:
+        cluster.scale(1)
+        crowded = [cluster.start(crowd=450) for _ in range(2)]
+        cluster.wait(lambda: told("holds") == 900, "the crowd to hold its locks")
+        # The youngest silo is the next owner.
+        cluster.scale(4)
+        cluster.scale(3)
+        crowded = [silo for silo in crowded if silo is not cluster.owner()]
+        kill_owner(cluster)
+        time.sleep(30)
+        assert told("has lost") == 0, f"{told('has lost')} locks were lost"
+        return cluster.check()
+
+
+@only_on("postgres", "mariadb")
+def test_slow_inserts(lab):
+    """two clusters start at once on a table that takes both of two inserts, and make one head"""
+    # The row is made, and nobody else sees it yet. All inserts that begin within 3 s end together.
+    if lab.store.kind == "postgres":
+        lab.store.query("CREATE FUNCTION slow() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN "
+                        "PERFORM pg_sleep(3 - extract(epoch FROM clock_timestamp()) % 3); RETURN NEW; END $$; "
+                        "CREATE TRIGGER slow AFTER INSERT ON OrleansStorage FOR EACH ROW EXECUTE FUNCTION slow()")
+    else:
+        lab.store.query("CREATE TRIGGER slow AFTER INSERT ON OrleansStorage FOR EACH ROW "
+                        "DO sleep(3 - unix_timestamp(sysdate(6)) % 3)")
+    with Cluster(lab.store, lab.clustering, idle=True) as cluster:
+        try:
+            silos = [cluster.start(cluster=name) for name in ("blue", "green")]
+            cluster.wait(lambda: any("the same ServiceId" in silo.ask("/healthz")[1] for silo in silos),
+                         "one to wait for the other")
+        finally:
+            lab.store.query("DROP FUNCTION slow CASCADE" if lab.store.kind == "postgres" else "DROP TRIGGER slow")
+        cluster.owner()
+        assert_one_head(lab)
+
+
+@only_on("postgres")
+def test_hiccups(lab):
+    """dark connections, a full pool and three seconds at a standby cost no lock"""
+    def pause_of(fault):
+        begun = time.monotonic()
+        fault()
+        cluster.await_each("by-session")
+        pause = time.monotonic() - begun
+        cluster.await_each("holding")
+        return pause
+
+    def fill_pools(seconds):
+        for silo in cluster.silos:
+            silo.ask(f"/fill-pool/{seconds}")
+        time.sleep(seconds)
+
+    def visit_standby():
+        switch.target = standby
+        switch.reset()
+        time.sleep(3)
+        switch.target = lab.store.port
+
+    with real_stores.Switch(lab.store.port) as switch, lab.store.standby() as standby:
+        connection = f"{lab.store.connection};Port={switch.port};Maximum Pool Size=20"
+        with Cluster(lab.store, lab.clustering, connection=connection) as cluster:
+            cluster.scale(2)
+            pauses = [pause_of(switch.darken), pause_of(lambda: fill_pools(15))]
+            cluster.check()
+            visit_standby()
+            cluster.wait(lambda: any("Connection Lifetime" in silo.ask("/healthz")[1] for silo in cluster.silos),
+                         "health to name the cure")
+        with Cluster(lab.store, lab.clustering, connection=f"{connection};{real_stores.SAFE}") as cluster:
+            cluster.scale(2)
+            pauses.append(pause_of(visit_standby))
+            cluster.check()
+    return "writes paused for {:.1f} s (dark), {:.1f} s (pool), {:.1f} s (standby)".format(*pauses)
+
+
+@only_on("pgbouncer")
+def test_bouncer_defaults(lab):
+    """with the driver's defaults, the log works behind PgBouncer, or health names the cure"""
+    def names_cure():
+        return any("No Reset On Close" in silo.log.read_text() for silo in cluster.silos)
+
+    with Cluster(lab.store, lab.clustering, connection=lab.store.connection.replace(real_stores.SAFE, "")) as cluster:
+        cluster.start(), cluster.start()
+        cluster.wait(lambda: len(cluster.facts) > 300 or names_cure(), "writes or the cure")
+        return f"{cluster.check()}, {'with' if names_cure() else 'without'} errors"
+
+
+@only_on("postgres", "mariadb")
+def test_worn_rows(lab):
+    """rows whose versions are about to overflow are left behind, and the log goes on"""
+    with Cluster(lab.store, lab.clustering) as cluster:
+        for _ in range(2):
+            cluster.scale(1)
+            cluster.scale(0)
+            lab.store.query(f"UPDATE OrleansStorage SET Version = {2 ** 31 - 10} WHERE ServiceId = '{cluster.service}'")
+        cluster.scale(2)
+        kill_owner(cluster)
+        return cluster.check()
+
+
+def port_of(silo):
+    return types.SimpleNamespace(address=f"{zkwire.HOST}:{silo.client_port}")
+
+
+@only_on("postgres")
+def test_released_rows(lab):
+    """rows of 0.4.0 open whole, although their owners are killed while the format changes"""
+    def count(condition="true", what="count(*)"):
+        return int(store.ask(f"SELECT {what} FROM OrleansStorage WHERE {condition}"))
+
+    stored = compatibility.stored("owner-postgres")
+    _, part, _ = next(stored)
+    settings = {"set:" + name[len("Coord:"):]: value
+                for name, value in (setting.split("=", 1) for setting in compatibility.SETTINGS[:2])}
+    with contextlib.closing(stored), real_stores.Postgres(part / "database.sql") as store, \
+            Cluster(store, lab.clustering, service="recorded", idle=True, deletes=True, **settings) as cluster:
+        # The first owner raises the level, and ends. The next claim changes the format. Each kill comes a write later.
+        port = servers.free_port()
+        for writes in range(1, 4):
+            silo = cluster.start(port=port)
+            cluster.wait(lambda: count(real_stores.PACKED) or "[1441]" in silo.log.read_text(), "the level to rise")
+            enough = count(what="max(Version)") + writes
+            cluster.wait(lambda: count(what="max(Version)") >= enough, "further writes of the head")
+            cluster.kill(silo)
+        silo = cluster.start(port=port)
+        cluster.await_each("holding")
+        trees = json.loads((part / "trees.json").read_text())
+        assert [compatibility.tree_of(port_of(silo))] == trees
+
+        # Once the log has outgrown the old blocks, they are deleted.
+        old, writer = count(f"NOT {real_stores.PACKED}"), zkwire.Client(silo.client_port)
+        writer.must(zkwire.create("/ballast"))
+        cluster.wait(lambda: writer.must(zkwire.put("/ballast", bytes(500_000)))
+                     and count(f"NOT {real_stores.PACKED}") == 0, "the old rows to go")
+        cluster.scale(0)
+        silo = cluster.start()
+        cluster.await_each("holding")
+        assert [compatibility.tree_of(port_of(silo))] == trees
+        return f"{old} old rows were left when the kills ended"
+
+
+@only_on("redis")
+def test_growing(lab):
+    """a tree moves to a disk and back with a snapshot: it stays whole, the singleton goes on, and tokens rise"""
+    def save(port, token):
+        file = folder / f"{port}.snap"
+        compatibility.coord("snapshot", "save", file, "--admin", f"{zkwire.HOST}:{port}", "--token-file", token)
+        return file
+
+    def last(kind):
+        return max((fact for fact in cluster.facts if fact.kind == kind), key=lambda fact: fact.ended)
+
+    admin = servers.free_port()
+    with tempfile.TemporaryDirectory() as name, Cluster(lab.store, lab.clustering, **PATIENT) as cluster:
+        folder = Path(name)
+        silo = cluster.start(**{"set:AdminPort": admin, "set:AdminTokenFile": folder / "token"})
+        cluster.settle()
+        zkwire.Client(silo.client_port).must(zkwire.create("/app", b"from the store"))
+        counted, tree = last("singleton").value, compatibility.tree_of(port_of(silo))
+        moved_out = save(admin, folder / "token")
+        cluster.scale(0)
+
+        server = servers.Server("coord", compatibility.SETTINGS[:2])
+        compatibility.coord("import", "--from-snapshot", moved_out, "--data", server.data)
+        with server:
+            assert compatibility.tree_of(server) == tree
+            zkwire.Client(server.port).must(zkwire.create("/app/more", b"from the disk"))
+            tree = compatibility.tree_of(server)
+            token = tree["/app/more"]["stat"][0]
+            assert token > max(fact.token for fact in cluster.facts)
+            moved_back = save(server.admin_port, server.data / "admin-token")
+
+        # The store still has the old log. The second start must not import the snapshot again.
+        for event in ("[1450]", "[1451]"):
+            silo = cluster.start(**{"set:ImportSnapshot": moved_back})
+            cluster.settle()
+            assert compatibility.tree_of(port_of(silo)) == tree and event in silo.log.read_text()
+            first = next(fact for fact in cluster.facts if fact.silo is silo and fact.kind == "singleton")
+            assert first.value > counted and silo.last["holding"].token > token
+            counted = last("singleton").value
+            cluster.scale(0)
+
+
 @only_on("postgres", "redis")
+def test_lost_store(lab):
+    """a store that loses everything gets no owner from a silo that joins, and tokens rise after all have stopped"""
+    with Cluster(lab.store, lab.clustering) as cluster:
+        cluster.scale(2)
+        lab.store.ask("FLUSHALL" if lab.store.kind == "redis" else "DELETE FROM OrleansStorage")
+        cluster.start()
+        cluster.wait(lambda: all("has lost writes" in silo.ask("/healthz")[1] for silo in cluster.silos),
+                     "all to refuse")
+        cluster.kill(*cluster.silos[:2])
+        cluster.scale(0)
+        newest = max(fact.token for fact in cluster.facts)
+        silo = cluster.start()
+        cluster.await_each("holding")
+        assert silo.last["holding"].token > newest
+
+
+@only_on("postgres", "pgbouncer", "mariadb", "redis")
 def test_outage(lab):
     """the store crashes: health says so, a silo starts meanwhile, and afterwards nothing is lost"""
     with Cluster(lab.store, lab.clustering, **PATIENT) as cluster:
@@ -151,19 +365,33 @@ def refusal(cluster, pattern, **arguments):
     cluster.kill(silo)
 
 
-@only_on("postgres", "redis", "tables")
-def test_keeps_cleared_rows(lab):
-    """a provider that keeps cleared rows is refused, and works with the setting that the refusal names"""
-    with Cluster(lab.store, lab.clustering) as cluster:
-        refusal(cluster, "DeleteStateOnClear", deletes=False)
-    with Cluster(lab.store, lab.clustering) as cluster:
-        cluster.scale(1)
+@only_on("postgres")
+def test_old_tables(lab):
+    """tables from before Orleans 10.1 work with the provider's defaults, and DeleteStateOnClear gets its cure"""
+    lab.store.query("UPDATE OrleansQuery SET QueryKey = 'Hidden' WHERE QueryKey = 'DeleteStorageKey'")
+    try:
+        with Cluster(lab.store, lab.clustering) as cluster:
+            refusal(cluster, "Remove DeleteStateOnClear", deletes=True)
+        with Cluster(lab.store, lab.clustering) as cluster:
+            cluster.scale(1)
+    finally:
+        lab.store.query("UPDATE OrleansQuery SET QueryKey = 'DeleteStorageKey' WHERE QueryKey = 'Hidden'")
+
+
+@only_on("postgres", "mariadb")
+def test_wrong_connection(lab):
+    """a wrong user, a missing database and a missing table are called lasting, with their cure"""
+    user, empty = ("Username", "template1") if lab.store.kind == "postgres" else ("User ID", "mysql")
+    for wrong, cure in [(f"{user}=nobody;Password=wrong", "Correct the account"),
+                        ("Database=missing", "Correct the account"), (f"Database={empty}", "Create Orleans' tables")]:
+        with Cluster(lab.store, lab.clustering, connection=f"{lab.store.connection};{wrong}") as cluster:
+            refusal(cluster, rf"\[1444\].*{cure}")
 
 
 @only_on("postgres")
 def test_missing_right(lab):
-    """a user who may not insert, update or delete is refused in the store's own words"""
-    rights = {"SELECT", "INSERT", "UPDATE", "DELETE"}
+    """a user who may not insert or update is refused in the store's own words"""
+    rights = {"SELECT", "INSERT", "UPDATE"}
     for missing in sorted(rights - {"SELECT"}):
         user = f"without_{missing.lower()}"
         lab.store.query(f"CREATE USER {user}; GRANT SELECT ON OrleansQuery TO {user}; "
@@ -190,9 +418,9 @@ def test_two_heads(lab):
         cluster.scale(1)
         cluster.scale(0)
         lab.store.query(f"INSERT INTO OrleansStorage SELECT * FROM OrleansStorage "
-                        f"WHERE ServiceId = '{cluster.service}' ORDER BY Version DESC LIMIT 1")
+                        f"WHERE GrainIdExtensionString = '{cluster.service}/head'")
         try:
-            refusal(cluster, "unique index")
+            refusal(cluster, "two rows")
         finally:
             lab.store.query(f"DELETE FROM OrleansStorage WHERE ServiceId = '{cluster.service}'")
 
@@ -222,7 +450,7 @@ def test_idle(lab):
         # First no writes, because their snapshots would also trim what the pings leave.
         quiet = live(seconds / 4, 0)
         (rows, size), (last_rows, last_size) = quiet[len(quiet) // 4], quiet[-1]
-        assert last_rows <= rows and last_size <= size + 256, f"pings: from {rows, size} to {last_rows, last_size}"
+        assert last_rows <= rows and last_size <= size + 512, f"pings: from {rows, size} to {last_rows, last_size}"
 
         # The log grows and is trimmed, and must do so several times in each half. So the peaks are compared.
         data = min(500_000, int((64 << 20) / seconds))

@@ -7,6 +7,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 import duties
@@ -168,12 +169,19 @@ def test_owner():
             store_cluster.Cluster(store, clustering) as cluster:
         try:
             store_cluster.PROGRAM = program_of(PREVIOUS, "tests/Orleans.Coord.Chaos.Store", "ChaosStore")[1]
+            cluster.scale(1)
             cluster.scale(2)
         finally:
             store_cluster.PROGRAM = new
-        for _ in range(2):
-            cluster.scale(3)
-            cluster.scale(2)
+        cluster.scale(3)
+        cluster.scale(2)
+        cluster.scale(3)
+        # A new silo owns the log by now, and looks for a higher feature level every five seconds.
+        time.sleep(6)
+        assert not store.is_packed(cluster.service), "the format has changed while an old silo runs"
+        cluster.scale(2)
+        cluster.wait(lambda: store.is_packed(cluster.service), "the format to change")
+        cluster.settle()
         return f"from {PREVIOUS}: {cluster.check()}"
 
 

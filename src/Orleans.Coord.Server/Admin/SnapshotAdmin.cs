@@ -49,11 +49,11 @@ internal sealed class SnapshotAdmin(
             {
                 try
                 {
-                    return new SnapshotDownload(latest.Index.Value, File.OpenRead(directory.FileOf(latest)));
+                    return new SnapshotDownload(latest.Index.Value, await OpenAsync(directory.FileOf(latest)));
                 }
-                catch (FileNotFoundException)
+                catch (IOException e) when (e is FileNotFoundException || directory.Snapshots.Latest != latest)
                 {
-                    // Two newer snapshots have been finished meanwhile.
+                    // Newer snapshots have taken its place meanwhile.
                 }
             }
 
@@ -65,6 +65,12 @@ internal sealed class SnapshotAdmin(
 
     public async Task<RestoreResult> RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
     {
+        if (disk is RecordDisk)
+        {
+            return new RestoreResult(0, "The log is in a store. To give it a snapshot's tree, stop all silos, delete "
+                + "the log's records, and start the silos with the setting ImportSnapshot. Nothing was restored.");
+        }
+
         if (Interlocked.Exchange(ref _restoring, 1) != 0)
         {
             return new RestoreResult(0, "Another restore is in progress; wait until it ends.");
@@ -86,6 +92,18 @@ internal sealed class SnapshotAdmin(
             Volatile.Write(ref _restoring, 0);
         }
     }
+
+    // A store soon writes over the records of an old snapshot, so a slow download gets a copy. Its tree is small.
+    private Task<Stream> OpenAsync(string path) => disk is not RecordDisk
+        ? Task.FromResult<Stream>(File.OpenRead(path))
+        : Task.Factory.StartNew<Stream>(
+            () =>
+            {
+                using IDiskFile file = disk.OpenRead(path);
+                byte[] copy = new byte[file.Length];
+                return new MemoryStream(copy, 0, file.Read(0, copy));
+            },
+            CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     private async Task<RestoreResult?> CheckAsync(string copy)
     {

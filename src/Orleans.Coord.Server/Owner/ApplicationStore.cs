@@ -2,7 +2,7 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Owner;
-using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 using Orleans.Storage;
 
@@ -17,64 +17,42 @@ namespace Orleans.Coord.Server.Owner;
 internal sealed class ApplicationStore(
     IGrainStorage storage, ProviderStart start, string name, string serviceId, ILogger logger)
 {
-    // Twice a block. A head is smaller, unless the limit on the tree was raised a lot.
-    private const int LargestRecordBytes = 128 << 10;
+    // More than a block, and than the head of any tree that a store can serve. In base64 it fits into MySQL's BLOB.
+    private const int LargestRecordBytes = 44 << 10;
+
+    // A fail-over takes less time.
+    private const int LastingMs = 60_000;
+    private const string Lasting = "This has lasted for over a minute. Check the store, and the provider's connection.";
 
     private readonly GrainRecordStore _records = new(storage, "coord-log", serviceId, TimeSpan.FromSeconds(5));
+    private readonly Lock _noting = new();
 
     private FoundersDoor? _door;
-    private string? _outage;
+    private string? _trial;
+    private bool _isFit;
+    private bool _hasReadFailed;
+    private volatile Outage? _outage;
     private volatile string? _refusal;
 
     /// <summary>Why the store cannot be used now; null if nothing is known against it.</summary>
-    public string? Trouble => Volatile.Read(ref _outage) is { } outage
-        ? $"The grain storage {name} does not answer: {outage}."
+    public string? Trouble => _outage is { } outage
+        ? $"The grain storage {name} does not answer: {outage.Reason}." + (outage.IsLasting ? $" {Lasting}" : "")
         : _refusal is { } refusal ? $"Grain storage {name}: {refusal}" : null;
 
-    /// <summary>Whether an error only says that the store has not answered.</summary>
-    public static bool IsOutage(Exception error) => error is IOException and not (DiskException or StorageException);
+    /// <summary>Learns of each error that will hardly pass by itself.</summary>
+    public Action<CoordServerException>? Refused { get; set; }
 
-    /// <summary>Tries everything that the log needs from the store, on a record of its own.</summary>
-    /// <exception cref="DiskException">The store is not fit. The message names the cure.</exception>
-    /// <exception cref="IOException">It does not answer.</exception>
-    public async Task CheckAsync(SiloAddress silo)
-    {
-        // No two running silos share an address. One that was killed in its check finds the record again.
-        string trial = $"check-{silo.Endpoint}";
-        await StoreRefusals.SortAsync(start.CompleteAsync, "the provider's start");
-        byte[] bytes = RandomNumberGenerator.GetBytes(LargestRecordBytes);
-        string? first = await TryWriteAsync(trial, [0], (await _records.ReadStateAsync(trial)).ETag);
-        if (first is null || await TryWriteAsync(trial, bytes, first) is null)
-        {
-            throw new IOException("an earlier write has arrived late");
-        }
-
-        bool isFenced = await TryWriteAsync(trial, [1], first) is null && await TryWriteAsync(trial, [2], "") is null;
-        bool isKept = await _records.ReadAsync(trial) is { } read && read.Bytes.Span.SequenceEqual(bytes);
-        await _records.DeleteAsync(trial);
-        string? fault =
-            !isFenced ? "it accepts a write with an old etag, so two silos could own the log at once. Choose a "
-                + "provider that checks etags."
-            : !isKept ? "a read does not return what was just written. Choose a store with consistent reads, and "
-                + "Orleans' default serializer."
-            : (await _records.ReadStateAsync(trial)).ETag is { Length: > 0 }
-                ? "it keeps a row for each cleared state, so it would grow without end. Set DeleteStateOnClear = true "
-                    + "in its options."
-            : null;
-        if (fault is not null)
-        {
-            throw StoreRefusals.Of(fault);
-        }
-
-        NoteCured();
-    }
-
-    /// <summary>Reads the head record; null if there is none.</summary>
-    /// <exception cref="DiskException">The store refuses, or the record is not ours.</exception>
+    /// <summary>Reads the head record; null if there is none, and the store is fit for a new log.</summary>
+    /// <exception cref="DiskException">The store refuses or is not fit, or the record is not ours.</exception>
     /// <exception cref="IOException">The store does not answer.</exception>
     public async Task<(StoredRecord Record, SeenHead Head)?> ReadHeadAsync()
     {
-        StoredRecord? found = await _records.ReadAsync(RecordDisk.HeadName);
+        bool hadFailed = _hasReadFailed;
+        _hasReadFailed = true;
+        await StoreRefusals.SortAsync(start.CompleteAsync, "the provider's start");
+        StoredRecord? found = await MovingHead.ReadAsync(_records.ReadAsync);
+        await (found is null && !_isFit ? CheckAsync() : Task.CompletedTask);
+        (_hasReadFailed, _refusal) = (false, hadFailed ? null : _refusal);
         Note(null);
         if (found is not { } record)
         {
@@ -93,7 +71,9 @@ internal sealed class ApplicationStore(
     /// <summary>The disk for one claim.</summary>
     public RecordDisk NewDisk(OwnerNote note) => new(_records, note.ToString(), Note)
     {
-        // The head lists what waits to be deleted, and each write waits for the head.
+        Packs = note.Level >= FeatureLevels.SmallRecords,
+
+        // The head lists the first format's records that wait to be deleted, so there must be few.
         ManyToDelete = 256,
         LongestPauseMs = 250,
     };
@@ -101,28 +81,21 @@ internal sealed class ApplicationStore(
     /// <summary>Notes how a call has ended: null for an answer, else the outage or the refusal.</summary>
     public void Note(Exception? error)
     {
-        if (error is not null && !IsOutage(error))
+        lock (_noting)
         {
-            Volatile.Write(ref _outage, null);
-            string reason = error is DiskException ? $"The replica cannot {error.Message}"
-                : error is StorageException or StartupException ? error.Message
-                : error.ToString();
-            if (Interlocked.Exchange(ref _refusal, reason) != reason)
+            if (error is IOException and not (DiskException or StorageException))
             {
-                OwnerLog.Refused(logger, name, reason);
+                NoteOutage(error);
             }
-
-            return;
-        }
-
-        bool wasAway = Interlocked.Exchange(ref _outage, error?.Message) is not null;
-        if (error is not null && !wasAway)
-        {
-            OwnerLog.Away(logger, name, error.Message);
-        }
-        else if (error is null && wasAway)
-        {
-            OwnerLog.Back(logger, name);
+            else if (error is not null)
+            {
+                NoteRefusal(error);
+            }
+            else if (_outage is not null)
+            {
+                _outage = null;
+                OwnerLog.Back(logger, name);
+            }
         }
     }
 
@@ -133,16 +106,84 @@ internal sealed class ApplicationStore(
         Note(null);
     }
 
+    private void NoteOutage(Exception error)
+    {
+        long now = Environment.TickCount64;
+        if (_outage is not { } known)
+        {
+            _outage = new(error.Message, now, IsLasting: false);
+            OwnerLog.Away(logger, name, error.Message);
+        }
+        else if (now - known.ToldAtMs < LastingMs)
+        {
+            _outage = known with { Reason = error.Message };
+        }
+        else
+        {
+            _outage = new(error.Message, now, IsLasting: true);
+            OwnerLog.Refused(logger, name, $"{error.Message}. {Lasting}");
+            Refused?.Invoke(new CoordServerException(Trouble!, error));
+        }
+    }
+
+    private void NoteRefusal(Exception error)
+    {
+        string reason = error is DiskException ? $"The replica cannot {error.Message}"
+            : error is StorageException or StartupException ? error.Message
+            : error.ToString();
+        if (_refusal != reason)
+        {
+            OwnerLog.Refused(logger, name, reason);
+        }
+
+        (_outage, _refusal) = (null, reason);
+        Refused?.Invoke(new CoordServerException($"Grain storage {name}: {reason}", error));
+    }
+
+    // Tries what the log needs from the store, on a record of its own.
+    private async Task CheckAsync()
+    {
+        if (_trial is null)
+        {
+            // No name is inserted twice, because an insert that seemed to fail may still arrive.
+            string fresh = $"check-{Guid.NewGuid():N}";
+            _trial = await TryWriteAsync(fresh, [], null) is null ? throw Late() : fresh;
+        }
+
+        byte[] bytes = RandomNumberGenerator.GetBytes(LargestRecordBytes);
+        string? old = (await _records.ReadAsync(_trial))?.Etag;
+        _ = await TryWriteAsync(_trial, bytes, old) ?? throw Late();
+        if (await TryWriteAsync(_trial, [1], old) is not null || await TryWriteAsync(_trial, [2], null) is not null)
+        {
+            throw StoreRefusals.Of("it accepts a write with an old etag, so two silos could own the log at once. "
+                + "Choose a provider that checks etags.");
+        }
+
+        if (await _records.ReadAsync(_trial) is not { } read
+            || PackedRecord.Unpack(read.Bytes.Span)?.Content.SequenceEqual(bytes) != true)
+        {
+            throw StoreRefusals.Of(
+                "a read does not return what was just written. Choose a store with consistent reads.");
+        }
+
+        await TryWriteAsync(_trial, [], read.Etag);
+        _isFit = true;
+
+        static IOException Late() => new("an earlier write has arrived late");
+    }
+
     // Returns the new etag, or null for a conflict.
     private async Task<string?> TryWriteAsync(string trial, byte[] bytes, string? etag)
     {
         try
         {
-            return (await _records.WriteAsync(trial, bytes, string.IsNullOrEmpty(etag) ? null : etag)).ETag ?? "";
+            return await _records.WriteAsync(trial, PackedRecord.Pack(0, bytes), etag);
         }
         catch (RecordConflictException)
         {
             return null;
         }
     }
+
+    private sealed record Outage(string Reason, long ToldAtMs, bool IsLasting);
 }

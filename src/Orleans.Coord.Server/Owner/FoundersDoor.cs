@@ -1,5 +1,4 @@
 using System.Security.Cryptography;
-using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Owner;
@@ -11,7 +10,7 @@ namespace Orleans.Coord.Server.Owner;
 /// </summary>
 internal sealed class FoundersDoor(GrainRecordStore records)
 {
-    // The winner's time to insert the head. After that, or up to twice that, the others race for the next door.
+    // The winner's time to insert the head. After that, or up to twice that, all race for the next door.
     private const int WaitMs = 5000;
 
     private int _door;
@@ -28,13 +27,15 @@ internal sealed class FoundersDoor(GrainRecordStore records)
 
         bool hasWon = await RaceAsync($"door-{_door}");
         _door++;
-        _notBeforeMs = hasWon ? 0 : Environment.TickCount64 + RandomNumberGenerator.GetInt32(WaitMs, 2 * WaitMs);
+
+        // A winner that comes back has had no answer to its insert, which may still arrive.
+        _notBeforeMs = Environment.TickCount64 + RandomNumberGenerator.GetInt32(WaitMs, 2 * WaitMs);
         return hasWon;
     }
 
     private async Task<bool> RaceAsync(string door)
     {
-        byte[] own = Guid.NewGuid().ToByteArray();
+        byte[] own = PackedRecord.Pack(0, Guid.NewGuid().ToByteArray());
         try
         {
             await records.WriteAsync(door, own, etag: null);

@@ -11,20 +11,20 @@ internal static class OwnerClockWatch
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(5);
 
     /// <summary>Watches until the silo's time as the owner is over.</summary>
-    public static async Task RunAsync(
-        OwnerClock clock, SiloAddress self, IClusterMembershipService membership, IGrainFactory grains, ILogger logger,
-        CancellationToken over)
+    public static async Task RunAsync(OwnerClock clock, OtherSilos silos, ILogger logger, CancellationToken over)
     {
         for (bool hasTold = false; ; await Task.Delay(_period, over))
         {
             if (clock.AheadMs(ReplicaPump.Now()) != 0)
             {
-                OwnerReport?[] others = await Task.WhenAll(membership.CurrentSnapshot.Members.Values
-                    .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(self))
-                    .Select(silo => OwnerRoute.AskAsync(grains, silo.SiloAddress))).WaitAsync(over);
+                Task<OwnerReport?>[] calls = [.. silos.Active.Select(silos.AskAsync)];
+                await ((Task)Task.WhenAll(calls)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                over.ThrowIfCancellationRequested();
 
                 // A silo that does not answer counts against the jump.
-                clock.Compare([.. others.Select(static other => other?.WallMs ?? 0)], ReplicaPump.Now());
+                clock.Compare(
+                    [.. calls.Select(static call => call.IsCompletedSuccessfully ? call.Result?.WallMs ?? 0 : 0)],
+                    ReplicaPump.Now());
             }
 
             long aheadMs = clock.AheadMs(ReplicaPump.Now());

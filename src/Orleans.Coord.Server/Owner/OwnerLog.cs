@@ -18,7 +18,7 @@ internal static partial class OwnerLog
     [LoggerMessage(
         1442, LogLevel.Warning,
         "The grain storage {Name} does not answer: {Reason}. Writes wait, and holders lose their locks if this lasts. "
-        + "Check the store and the network to it. Everything else recovers by itself")]
+        + "Check the store and the network to it. The silo goes on when the store answers")]
     public static partial void Away(ILogger logger, string name, string reason);
 
     [LoggerMessage(1443, LogLevel.Information, "The grain storage {Name} answers again")]
@@ -36,8 +36,8 @@ internal static partial class OwnerLog
 
     [LoggerMessage(
         1446, LogLevel.Warning,
-        "The grain storage {Name} is in the silos' memory. When a silo stops, the tree is lost, and fencing tokens "
-        + "start again. Use a durable store, except for development")]
+        "The grain storage {Name} is in the silos' memory. When a silo stops, the tree is lost, and all locks with "
+        + "it. Use a durable store, except for development")]
     public static partial void OnlyInMemory(ILogger logger, string name);
 
     [LoggerMessage(
@@ -56,4 +56,16 @@ internal static partial class OwnerLog
         "This silo's clock is {Seconds} s {Direction} the time of the log. The log keeps its time, so that no lease is "
         + "cut short. Set this machine's clock. If that clock is right, stop all silos, and start them again")]
     public static partial void ClockFarOff(ILogger logger, long seconds, string direction);
+
+    [LoggerMessage(
+        1450, LogLevel.Information,
+        "The log takes its tree from the snapshot {File}, at zxid 0x{Zxid:x}. Remove the setting ImportSnapshot once "
+        + "the silos serve")]
+    public static partial void Imports(ILogger logger, string file, long zxid);
+
+    [LoggerMessage(
+        1451, LogLevel.Warning,
+        "The snapshot {File} is not imported, because the log is newer. Remove the setting ImportSnapshot. To replace "
+        + "the log with the snapshot, stop all silos, and delete the log's records")]
+    public static partial void NotImported(ILogger logger, string file);
 }

@@ -24,10 +24,9 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
 
     // A client that waits here is served as soon as the owner is. One that is turned away would back off first.
     private const int PatienceMs = 5000;
-    private const int PauseMs = 25;
 
     private readonly CancellationTokenSource _ends = new();
-    private volatile bool _isOpen;
+    private TaskCompletionSource _opened = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile bool _isFull;
     private long _wroteAtMs = long.MinValue / 2;
 
@@ -48,18 +47,12 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
     public static Task<OwnerReport?> CallAsync(IGrainFactory grains, SiloAddress silo) =>
         Task.Run(() => grains.GetGrain<IOwnerGrain>(silo.ToParsableString()).ProbeAsync());
 
-    /// <summary>Asks a silo for its report; null if it gives none. Never fails.</summary>
-    public static async Task<OwnerReport?> AskAsync(IGrainFactory grains, SiloAddress silo)
-    {
-        Task<OwnerReport?> asking = CallAsync(grains, silo);
-        await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return asking.IsCompletedSuccessfully ? await asking : null;
-    }
-
-    /// <summary>Asks the owner for its report. An answer that says that it serves lets connections pass.</summary>
+    /// <summary>Asks the owner for its report; null if it gives none. If it serves, connections may pass.</summary>
     public async Task<OwnerReport?> ProbeAsync()
     {
-        OwnerReport? report = await AskAsync(grains, owner!);
+        Task<OwnerReport?> asking = CallAsync(grains, owner!);
+        await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        OwnerReport? report = asking.IsCompletedSuccessfully ? await asking : null;
         if (report?.ServedEpoch == epoch)
         {
             _isFull = report.IsFull;
@@ -73,11 +66,17 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
     public void Open(long quietMs)
     {
         Volatile.Write(ref _wroteAtMs, Environment.TickCount64 - quietMs);
-        _isOpen = true;
+        Volatile.Read(ref _opened).TrySetResult();
     }
 
     /// <summary>Lets new connections wait, because the owner may be gone.</summary>
-    public void Hold() => _isOpen = false;
+    public void Hold()
+    {
+        if (Volatile.Read(ref _opened) is { Task.IsCompleted: true } open)
+        {
+            Interlocked.CompareExchange(ref _opened, new(TaskCreationOptions.RunContinuationsAsynchronously), open);
+        }
+    }
 
     /// <summary>Ends all its connections.</summary>
     public Task EndAsync() => _ends.CancelAsync();
@@ -108,9 +107,10 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
         long deadline = Environment.TickCount64 + PatienceMs;
         while (!Ends.IsCancellationRequested && !hasLeft() && Environment.TickCount64 < deadline)
         {
-            if (!_isOpen)
+            if (Volatile.Read(ref _opened).Task is { IsCompleted: false } closed)
             {
-                await Task.Delay(PauseMs, CancellationToken.None);
+                var left = TimeSpan.FromMilliseconds(Math.Max(0, deadline - Environment.TickCount64));
+                await closed.WaitAsync(left, Ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 continue;
             }
 

@@ -27,7 +27,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     private readonly CoordSettings _settings;
     private readonly LocalReplicas _replicas;
     private readonly IGrainFactory _grains;
-    private readonly IClusterMembershipService _membership;
+    private readonly OtherSilos _others;
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _logger;
     private readonly OwnerNote _own;
@@ -38,6 +38,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     private volatile OwnerRoute _route;
     private volatile OwnerTerm? _serving;
     private volatile string? _waits;
+    private volatile string? _filtered;
     private volatile LogMemory _memory = LogMemory.None;
     private ApplicationStore? _store;
     private StoredRecord? _record;
@@ -47,9 +48,9 @@ internal sealed class OwnerSilo : IOwnerSilo
         (_settings, _loggers, _logger) = (settings, loggers, loggers.CreateLogger(OwnerLog.Category));
         _replicas = services.GetRequiredService<LocalReplicas>();
         _grains = services.GetRequiredService<IGrainFactory>();
-        _membership = services.GetRequiredService<IClusterMembershipService>();
         var silo = services.GetRequiredService<ILocalSiloDetails>();
         Self = silo.SiloAddress;
+        _others = new OtherSilos(Self, services);
         byte level = settings.FeatureLevel == 0 ? FeatureLevels.Latest : (byte)settings.FeatureLevel;
         _own = new OwnerNote(Self.ToParsableString(), silo.ClusterId, level);
         _ownership = new Ownership(_own);
@@ -67,12 +68,12 @@ internal sealed class OwnerSilo : IOwnerSilo
     /// <summary>The replica, while this silo owns the log.</summary>
     public RunningSilo? Serving => _serving?.Silo;
 
-    /// <summary>Completes when an owner first answers. Fails if the store is refused before that.</summary>
+    /// <summary>Completes when an owner first answers. Fails if the store is refused, or stays away.</summary>
     public Task Answered => _answered.Task;
 
     /// <summary>Why no owner answers; null if one does, and writes to the store.</summary>
-    public string? Trouble => (_serving?.QuietMs ?? _route.QuietMs) < HealthyMs ? null
-        : _store?.Trouble ?? _waits ?? "No silo serves the log at the moment. One is about to take it over.";
+    public string? Trouble => _filtered ?? ((_serving?.QuietMs ?? _route.QuietMs) < HealthyMs ? null
+        : _store?.Trouble ?? _waits ?? "No silo serves the log at the moment. One is about to take it over.");
 
     /// <summary>Whether the owner refuses writes, because its tree is full.</summary>
     public bool IsFull => _serving?.IsFull ?? _route.IsFull;
@@ -111,9 +112,11 @@ internal sealed class OwnerSilo : IOwnerSilo
     public async Task RunAsync(ApplicationStore store, CancellationToken stop)
     {
         _store = store;
+        store.Refused = error => _answered.TrySetException(error);
         try
         {
-            await CheckAsync(store, stop);
+            await CheckFiltersAsync(stop);
+            WatchFiltersAsync(stop).Ignore();
             for (OwnershipStep step = Ownership.First; ;)
             {
                 // A connection that the owner has not taken is a reason to probe it at once.
@@ -150,29 +153,29 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
     }
 
-    private async Task CheckAsync(ApplicationStore store, CancellationToken stop)
+    // Nothing but the application's call filters lies between a silo and a grain of its own.
+    private async Task CheckFiltersAsync(CancellationToken stop)
     {
-        while (true)
+        Task call = OwnerRoute.CallAsync(_grains, Self);
+        await call.WaitAsync(stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        stop.ThrowIfCancellationRequested();
+        Exception? error = call.Exception?.InnerException;
+        string? reason = error is null or TimeoutException or OrleansMessageRejectionException ? null
+            : $"A grain call filter refuses the calls of Orleans.Coord ({error.GetType().Name}: {error.Message}). Let "
+                + "it pass each call for which context.IsCoordCall() is true.";
+        if (Interlocked.Exchange(ref _filtered, reason) != reason && reason is not null)
         {
-            try
-            {
-                await store.CheckAsync(Self).WaitAsync(stop);
-                return;
-            }
-            catch (IOException e)
-            {
-                Note(store, e);
-                await Task.Delay(e is DiskException ? _checkAgain : TimeSpan.FromMilliseconds(Ownership.ProbeMs), stop);
-            }
+            OwnerLog.Waits(_logger, reason);
+            _answered.TrySetException(new CoordServerException(reason, error!));
         }
     }
 
-    private void Note(ApplicationStore store, Exception error)
+    private async Task WatchFiltersAsync(CancellationToken stop)
     {
-        store.Note(error);
-        if (!ApplicationStore.IsOutage(error))
+        while (true)
         {
-            _answered.TrySetException(new CoordServerException(store.Trouble ?? error.Message, error));
+            await Task.Delay(_checkAgain, stop);
+            await CheckFiltersAsync(stop);
         }
     }
 
@@ -185,8 +188,11 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
         catch (IOException e)
         {
-            Note(store, e);
-            return _ownership.ReadFailed();
+            store.Note(e);
+            OwnershipStep again = _ownership.ReadFailed();
+            return e is DiskException && again.Action == OwnershipAction.Read
+                ? again with { AfterMs = (int)_checkAgain.TotalMilliseconds }
+                : again;
         }
 
         _record = found?.Record;
@@ -237,10 +243,8 @@ internal sealed class OwnerSilo : IOwnerSilo
     {
         // An owner that has released the log may be gone already, and has written all that it knows.
         string? gone = _ownership.Head?.Note is { IsReleased: true } note ? note.Silo : null;
-        Task<OwnerReport?>[] calls = [.. _membership.CurrentSnapshot.Members.Values
-            .Where(silo => silo.Status == SiloStatus.Active && !silo.SiloAddress.Equals(Self)
-                && silo.SiloAddress.ToParsableString() != gone)
-            .Select(silo => OwnerRoute.CallAsync(_grains, silo.SiloAddress))];
+        Task<OwnerReport?>[] calls =
+            [.. _others.Active.Where(silo => silo.ToParsableString() != gone).Select(_others.AskAsync)];
         Task all = Task.WhenAll(calls);
         all.Ignore();
         do
@@ -296,7 +300,7 @@ internal sealed class OwnerSilo : IOwnerSilo
 
         await term.DisposeAsync();
 
-        // The next owner deletes records that this one may have been reading.
+        // The next owner writes over records that this one may have been reading.
         failure = term.IsDeposed ? null : failure;
         if (hasServed)
         {
@@ -309,7 +313,7 @@ internal sealed class OwnerSilo : IOwnerSilo
 
         if (failure is not null)
         {
-            Note(store, failure);
+            store.Note(failure);
         }
 
         return _ownership.Ended(Environment.TickCount64, term.Written, hasServed, failure is not null);
@@ -326,7 +330,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         OwnerLog.Serves(_logger, epoch, znodes, Environment.TickCount64 - began);
         _answered.TrySetResult();
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        OwnerClockWatch.RunAsync(_clock, Self, _membership, _grains, _logger, over.Token).Ignore();
+        OwnerClockWatch.RunAsync(_clock, _others, _logger, over.Token).Ignore();
         Task<byte> raising = NextLevelAsync(level, over.Token);
         Task<Exception> failure = Task.WhenAny(term.Failure, term.FindHangAsync(over.Token)).Unwrap();
         bool hasFailed = await Task.WhenAny(failure, raising) == failure;
@@ -334,16 +338,13 @@ internal sealed class OwnerSilo : IOwnerSilo
         term.Level = hasFailed ? throw await failure : await raising;
     }
 
-    // A silo that does not answer may be an old one. Orleans declares it dead in the end, if it is gone.
     private async Task<byte> NextLevelAsync(byte level, CancellationToken over)
     {
         while (true)
         {
             await Task.Delay(level < _own.Level ? _checkAgain : Timeout.InfiniteTimeSpan, over);
-            OwnerReport?[] reports = await Task.WhenAll(_membership.CurrentSnapshot.Members.Values
-                .Where(static silo => silo.Status != SiloStatus.Dead)
-                .Select(silo => OwnerRoute.AskAsync(_grains, silo.SiloAddress))).WaitAsync(over);
-            if (reports.Min(static report => report?.Level ?? 0) is var common && common > level)
+            byte common = Math.Min(_own.Level, await _others.CommonLevelAsync().WaitAsync(over));
+            if (common > level)
             {
                 return common;
             }
@@ -358,9 +359,8 @@ internal sealed class OwnerSilo : IOwnerSilo
         return last.EndAsync();
     }
 
-    private bool IsYoungestBeside(OwnerNote? owner) => !_membership.CurrentSnapshot.Members.Values.Any(
-        silo => silo.Status == SiloStatus.Active && silo.SiloAddress.CompareTo(Self) > 0
-            && silo.SiloAddress.ToParsableString() != owner?.Silo);
+    private bool IsYoungestBeside(OwnerNote? owner) =>
+        !_others.Active.Any(silo => silo.CompareTo(Self) > 0 && silo.ToParsableString() != owner?.Silo);
 
     private void TellWhyItWaits()
     {

@@ -70,14 +70,14 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, OwnerClock cloc
 
         // The store keeps what it has confirmed. A second snapshot would only double the log that a take-over reads.
         var storage = new ReplicaStorage(disk, Folder) { SnapshotsKept = 1 };
+        settings = settings with { FeatureLevel = note.Level };
         if (!isKnown)
         {
-            await OnOwnThread(() => ClockLeap.Make(settings, storage));
+            await OnOwnThread(() => ClockLeap.Make(settings, storage, loggers.CreateLogger(OwnerLog.Category)));
         }
 
         Silo = await OnOwnThread(() => RunningSilo.Open(
-            settings with { FeatureLevel = note.Level }, links: null, loggers, storage,
-            new() { IsEmbedded = true, OwnerClock = clock }));
+            settings, links: null, loggers, storage, new() { IsEmbedded = true, OwnerClock = clock }));
         Silo.Replica.Pump.Inspect(static replica => replica.Reachable(true));
         return await Task.WhenAny(Silo.Replica.Pump.Serving, Failure).WaitAsync(stop) == Failure
             ? throw await Failure

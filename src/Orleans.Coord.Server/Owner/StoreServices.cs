@@ -19,10 +19,16 @@ internal static class StoreServices
     public static void Add(
         ISiloBuilder silo, string name, CoordSettings settings, Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
+        SnapshotImport.RequireFile(settings);
         silo.AddPlacementDirector<PinnedPlacement, OwnerPlacementDirector>()
             .AddPlacementDirector<AddressedPlacement, OwnerPlacementDirector>();
         var start = new ProviderStart();
         start.TakeOver(silo.Services, name);
+        RecordSerializer.Register(silo.Services, name);
+
+        // A fail-over or a full pool of 15 s then costs no lock. This comes first, so the application's choice wins.
+        silo.Services.Insert(0, ServiceDescriptor.Singleton(
+            new GrainClientSetup(static options => options.SessionTimeout = TimeSpan.FromSeconds(30))));
         silo.Services
             // The admin port is the silo's. It passes requests on to the replica while this silo owns the log.
             .AddSingleton(services => new OwnerSilo(settings with { AdminPort = 0 }, services, loggersOf(services)))

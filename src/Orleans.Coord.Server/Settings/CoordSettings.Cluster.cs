@@ -56,6 +56,12 @@ internal sealed partial record CoordSettings
     public string Storage { get; init; } = "Disk";
 
     [Setting(
+        "A file from `coord snapshot save`. When the first silo starts, a log in a store takes its tree from that "
+        + "file, unless the log is newer",
+        Ways = Ways.Store)]
+    public string ImportSnapshot { get; init; } = "";
+
+    [Setting(
         "The IP address at which other silos and Orleans clients reach this silo. With `Cluster`, it is by default "
         + "that of the silo's entry. If the machine does not have it, a silo with a key or `PeerTls` listens on all "
         + "addresses",

@@ -103,8 +103,8 @@ internal sealed class RunningSilo : IAsyncDisposable
                 || replica.Directory.Log.LastIndex.Value == 0 || founding is not null;
             IReadOnlyList<ReplicaId> voters = FirstVoters.Settle(storage.Path, storage.Disk, asked);
             memory = new PeerMemory(storage, parks: settings.IsOfNamespace);
-            // It takes snapshots for operators and backups. They are files, so they need a disk.
-            SnapshotAdmin? snapshots = storage.Disk is NativeDisk
+            // It takes snapshots for operators and backups. A server in memory has none.
+            SnapshotAdmin? snapshots = storage.Disk is NativeDisk or RecordDisk
                 ? new(replica.Pump, replica.Directory, storage.Disk, settings, replica.PeerSettings)
                 : null;
             GatewayServer? gateway = environment.HasGateway

@@ -71,11 +71,17 @@ public static class FeatureLevels
     internal const byte IdsReturn = 14;
 
     /// <summary>
+    /// A log in grain storage has small, compressed records, which are written over and never deleted. Entries do the
+    /// same as before.
+    /// </summary>
+    internal const byte SmallRecords = 15;
+
+    /// <summary>
     /// The lowest level at which entries are written, because every member knows it. Lower ones occur only in stored
     /// logs and snapshots.
     /// </summary>
     public const byte Floor = MultiStat;
 
     /// <summary>The newest level that this version knows.</summary>
-    public static byte Latest => IdsReturn;
+    public static byte Latest => SmallRecords;
 }

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Client;
+using Orleans.Coord.Recipes;
 
 namespace ChaosApplication;
 
@@ -25,13 +26,21 @@ public static class Holders
     /// <summary>Holds locks inside a silo, with further sessions that are made just like its shared one.</summary>
     public static Task RunInsideAsync(
         IServiceCollection registered, IServiceProvider services, string silo, CancellationToken stopping)
-    {
-        Func<IServiceProvider, object> newSource = registered
-            .Last(one => one.ServiceType == typeof(CoordDataSource) && !one.IsKeyedService).ImplementationFactory!;
-        return Task.WhenAll(_habits.Select(habit => SessionHolder.RunAsync(
-            (CoordDataSource)newSource(services),
-            new(SessionHolder.NameOf("inside", "lock", habit, silo), IsRival: false), "lock", habit, stopping)));
-    }
+        => Task.WhenAll(_habits.Select(habit => SessionHolder.RunAsync(
+            NewSource(registered, services), new(SessionHolder.NameOf("inside", "lock", habit, silo), IsRival: false),
+            "lock", habit, stopping)));
+
+    /// <summary>Holds many idle locks inside a silo, each with such a session.</summary>
+    public static Task RunCrowdAsync(
+        IServiceCollection registered, IServiceProvider services, string silo, int count, CancellationToken stopping)
+        => Task.WhenAll(Enumerable.Range(1, count).Select(async number =>
+        {
+            CoordDataSource source = NewSource(registered, services);
+            await source.WatchAsync(stopping).FirstAsync(stopping);
+            CoordHandle hold = await source.CreateLock($"/crowd/{silo}-{number}").AcquireAsync(cancellationToken: stopping);
+            Console.WriteLine("one of the crowd holds its lock");
+            hold.HandleLostToken.Register(() => Console.WriteLine("one of the crowd has lost its lock"));
+        }));
 
     /// <summary>Runs the holders on the silos' ports, and all rivals, until the process is killed.</summary>
     /// <param name="servers">The ports of the silos 1, 2 and so on.</param>
@@ -42,6 +51,10 @@ public static class Holders
         .. Enumerable.Range(1, servers.Length).Select(silo => RunSingletonsAsync(silo, servers)),
         .. Enumerable.Range(1, silosWithHolders).SelectMany(silo => RivalsOfInside(silo, servers)),
     ]);
+
+    private static CoordDataSource NewSource(IServiceCollection registered, IServiceProvider services) =>
+        (CoordDataSource)registered.Last(one => one.ServiceType == typeof(CoordDataSource) && !one.IsKeyedService)
+            .ImplementationFactory!(services);
 
     private static string OthersThan(int silo, string[] servers) =>
         string.Join(',', servers.Where((_, index) => index != silo - 1));

@@ -3,7 +3,7 @@ using System.Net;
 using Orleans.Coord.Wal;
 using Orleans.Storage;
 
-namespace Orleans.Coord.Server.Clustered;
+namespace Orleans.Coord.Server.Owner;
 
 /// <summary>
 /// Tells the errors of a grain storage that no repetition cures from an outage. Providers pass on what their drivers
@@ -11,8 +11,11 @@ namespace Orleans.Coord.Server.Clustered;
 /// </summary>
 internal static class StoreRefusals
 {
-    private const string Right = "Give the silo's account the right to read, write and delete there.";
-    private const string Size = "The store must take records of 128 KiB. Raise its limit, or choose another store.";
+    private const string Right = "Give the silo's account the right to read, insert and update there.";
+    private const string Login = "Correct the account, the password and the database in the provider's connection.";
+    private const string Tables = "Create Orleans' tables for grain storage in this database.";
+    private const string Size = "The store must take records of 60 KiB. Raise its limit, or choose another store.";
+    private const string Bouncer = "Behind PgBouncer, add No Reset On Close=true to the connection string";
     private const string Doubled = "The table has two rows for it. Stop the silos, and delete all but the row with "
         + "the highest version.";
 
@@ -44,7 +47,7 @@ internal static class StoreRefusals
             string reason = e.Message.Split('\n')[0].TrimEnd('\r', '.', ' ');
             throw CureOf(e) is { } cure
                 ? Of($"it has refused {subject} ({reason}). {cure}")
-                : new IOException(reason, e);
+                : new IOException(HintFor(e) is { } hint ? $"{reason}. {hint}" : reason, e);
         }
     }
 
@@ -53,16 +56,41 @@ internal static class StoreRefusals
     {
         null => null,
         DbException { SqlState: "42501" } or UnauthorizedAccessException => Right,
-        DbException { SqlState: "42P01" or "42883" } => "Create Orleans' tables for grain storage in this database.",
+        DbException { SqlState: "28000" or "28P01" or "3D000" } => Login,
+        DbException { SqlState: "42P01" or "42883" or "42S02" } => Tables,
         DbException { SqlState: "22001" or "54000" } => Size,
         DbException { SqlState: "22003" } =>
             "The row's version has reached the limit of its column. Stop the silos, and set that version to 1.",
+
+        // MySQL gives many errors one state, and SQL Server gives none.
+        DbException => (error.GetType().Name, PropertyOf(error, "Number")) switch
+        {
+            ("MySqlException", 1142 or 1370) or ("SqlException", 229) => Right,
+            ("MySqlException", 1044 or 1049) or ("SqlException", 4060 or 18456) => Login,
+            ("MySqlException", 1305) or ("SqlException", 208) => Tables,
+            _ => CureOf(error.InnerException),
+        },
+        _ when Says(error, "DeleteStorageKey") || Says(error, "DeleteStateOnClear") =>
+            "Remove DeleteStateOnClear from the provider's options. The log does not need it.",
+        _ when StatusOf(error) == HttpStatusCode.Unauthorized || Says(error, "NOAUTH") || Says(error, "WRONGPASS")
+            || Says(error, "AuthenticationFailure") => Login,
         InvalidOperationException when Says(error, "more than one element") => Doubled,
         _ when StatusOf(error) == HttpStatusCode.Forbidden || Says(error, "NOPERM") => Right,
         _ when StatusOf(error) == HttpStatusCode.RequestEntityTooLarge || Says(error, "too large") => Size,
         _ when error.GetType().Name is "JsonException" or "JsonSerializationException" or "CodecNotFoundException" =>
-            "Use Orleans' default serializer for this provider, and do not change it while the store has data.",
+            "Give this provider the serializer that it had when the record was written.",
         _ => CureOf(error.InnerException),
+    };
+
+    // What helps if an outage comes from the connection string. These errors also occur in any fail-over.
+    private static string? HintFor(Exception? error) => error switch
+    {
+        null => null,
+        DbException { SqlState: "25006" } =>
+            "A pooled connection leads to a standby. If this lasts, add Connection Lifetime=5 to the connection string",
+        DbException { SqlState: "25001" or "26000" or "42P05" or "08P01" } => Bouncer,
+        _ when Says(error, "Received backend message") || Says(error, "unexpected backend message") => Bouncer,
+        _ => HintFor(error.InnerException),
     };
 
     private static bool Says(Exception error, string words) =>
@@ -70,11 +98,13 @@ internal static class StoreRefusals
 
     // Azure's exceptions have a Status. Those of Cosmos and AWS have a StatusCode.
     private static HttpStatusCode? StatusOf(Exception error) =>
-        Array.Find(error.GetType().GetProperties(), static one => one.Name is "Status" or "StatusCode")
-            ?.GetValue(error) switch
+        (PropertyOf(error, "Status") ?? PropertyOf(error, "StatusCode")) switch
         {
             int number => (HttpStatusCode)number,
             HttpStatusCode code => code,
             _ => null,
         };
+
+    private static object? PropertyOf(Exception error, string name) =>
+        Array.Find(error.GetType().GetProperties(), one => one.Name == name)?.GetValue(error);
 }

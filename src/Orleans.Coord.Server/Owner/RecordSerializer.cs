@@ -1,0 +1,57 @@
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
+using Orleans.Coord.Grains.Owner;
+using Orleans.Coord.Wal;
+using Orleans.Storage;
+
+namespace Orleans.Coord.Server.Owner;
+
+/// <summary>
+/// Gives the log's records one form, whatever serializer the application registers for its states, today or later.
+/// The form is JSON, because some providers store text.
+/// </summary>
+/// <param name="others">The provider's own serializer, which keeps all other states.</param>
+internal sealed class RecordSerializer(IGrainStorageSerializer others) : IGrainStorageSerializer
+{
+    /// <summary>Puts this in front of a provider's serializer, whichever type its options have.</summary>
+    public static void Register(IServiceCollection services, string provider) => services
+        .AddSingleton(new Provider(provider))
+        .AddTransient(typeof(IPostConfigureOptions<>), typeof(Setup<>));
+
+    // Silos of an older release read the first format, and they use the provider's serializer.
+    public BinaryData Serialize<T>(T? input) => input is RecordState record && PackedRecord.Is(record.Bytes)
+        ? new(JsonSerializer.SerializeToUtf8Bytes(record))
+        : others.Serialize(input);
+
+    public T? Deserialize<T>(BinaryData input)
+    {
+        ReadOnlySpan<byte> text = input;
+        if (typeof(T) != typeof(RecordState) || !(text.StartsWith("{\"Bytes\":"u8) || text.StartsWith("{\"$id\":"u8)))
+        {
+            return others.Deserialize<T>(input);
+        }
+
+        // Orleans' default serializer has written the bytes inside an object that names their type.
+        JsonNode bytes = JsonNode.Parse(text)![nameof(RecordState.Bytes)]!;
+        return (T)(object)new RecordState { Bytes = ((bytes as JsonObject)?["$value"] ?? bytes).Deserialize<byte[]>()! };
+    }
+
+    private sealed record Provider(string Name);
+
+    private sealed class Setup<TOptions>(Provider provider, IServiceProvider services) : IPostConfigureOptions<TOptions>
+        where TOptions : class
+    {
+        public void PostConfigure(string? name, TOptions options)
+        {
+            // Orleans fills in the same default, but may come after this.
+            if (name == provider.Name && options is IStorageProviderSerializerOptions store)
+            {
+                store.GrainStorageSerializer = new RecordSerializer(store.GrainStorageSerializer
+                    ?? services.GetKeyedService<IGrainStorageSerializer>(name)
+                    ?? services.GetRequiredService<IGrainStorageSerializer>());
+            }
+        }
+    }
+}

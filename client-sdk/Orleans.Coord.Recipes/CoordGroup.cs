@@ -123,11 +123,22 @@ public sealed class CoordGroup : ICoordGroup
         await foreach (ZnodeChildren? children in
             client.WatchChildrenAsync(Path, cancellationToken).ConfigureAwait(false))
         {
+            if (children?.Names.Count > SortedChildren.ShortList && client.HasChangeHistory)
+            {
+                break;
+            }
+
             // If the list is out of date already, its watch has fired.
-            if (await TryReadAsync(client, children, cancellationToken).ConfigureAwait(false) is { } members)
+            if (await TryReadAsync(client, children?.Names, cancellationToken).ConfigureAwait(false) is { } members)
             {
                 yield return members;
             }
+        }
+
+        var large = new LargeGroup(client, Path, names => TryReadAsync(client, names, cancellationToken));
+        await foreach (IReadOnlyList<GroupMember> members in large.WatchAsync(cancellationToken).ConfigureAwait(false))
+        {
+            yield return members;
         }
     }
 
@@ -159,7 +170,7 @@ public sealed class CoordGroup : ICoordGroup
         while (true)
         {
             ZnodeChildren? children = await client.ListAsync(Path, cancellationToken).ConfigureAwait(false);
-            if (await TryReadAsync(client, children, cancellationToken).ConfigureAwait(false) is { } members)
+            if (await TryReadAsync(client, children?.Names, cancellationToken).ConfigureAwait(false) is { } members)
             {
                 return members;
             }
@@ -169,9 +180,9 @@ public sealed class CoordGroup : ICoordGroup
     // Returns null if a member has left since the list was read. The rest would be a group that may never have existed,
     // because another member may have joined before that.
     private async Task<IReadOnlyList<GroupMember>?> TryReadAsync(
-        ICoordClient client, ZnodeChildren? children, CancellationToken cancellationToken)
+        ICoordClient client, IEnumerable<string>? listed, CancellationToken cancellationToken)
     {
-        string[] names = [.. (children?.Names ?? []).Order(StringComparer.Ordinal)];
+        string[] names = [.. (listed ?? []).Order(StringComparer.Ordinal)];
         ZnodeData?[] nodes = await Task.WhenAll(
             names.Select(name => ReadMemberAsync(client, name, cancellationToken))).ConfigureAwait(false);
         return Array.Exists(nodes, static node => node is null)

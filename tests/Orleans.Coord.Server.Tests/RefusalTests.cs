@@ -221,17 +221,15 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_refused_read_after_a_claim_does_not_strand_the_entry()
+    public async Task A_refused_read_after_a_grant_does_not_strand_the_place()
     {
         (ICoordClient client, CountingClient calls) = CountingClient.Of(_owner);
-        var queue = new CoordQueue(client, "/jobs");
-        await queue.EnqueueAsync("a"u8.ToArray());
         calls.Refused = nameof(ICoordClient.ExistsAsync);
-        Task<QueueItem> taking = queue.TakeAsync();
+        Task<CoordHandle> taking = new CoordSemaphore(client, "/places", 1).AcquireAsync();
         await Eventually.TrueAsync(() => calls[nameof(ICoordClient.ExistsAsync)] > 0, "a refusal");
         calls.Refused = null;
-        await using QueueItem item = await taking.Soon();
-        await item.CompleteAsync();
+        await using CoordHandle place = await taking.Soon();
+        Assert.True(place.IsHeld);
     }
 
     [Fact]
@@ -239,10 +237,8 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     {
         CoordClient ending = await _server.ConnectAsync();
         (ICoordClient client, CountingClient calls) = CountingClient.Of(ending);
-        var queue = new CoordQueue(client, "/jobs");
-        await queue.EnqueueAsync("a"u8.ToArray());
         calls.Refused = nameof(ICoordClient.ExistsAsync);
-        Task<QueueItem> taking = queue.TakeAsync();
+        Task<CoordHandle> taking = new CoordSemaphore(client, "/places", 1).AcquireAsync();
         await Eventually.TrueAsync(() => calls[nameof(ICoordClient.ExistsAsync)] > 0, "a refusal");
         await ending.DisposeAsync();
         await Assert.ThrowsAsync<CoordException>(() => taking.Soon());

@@ -173,7 +173,7 @@ internal static class OwnNode
 
     /// <summary>
     /// Commits a transaction that creates an ephemeral znode, once. Returns null if it was refused because another
-    /// znode is missing or this one exists.
+    /// znode is missing or this one exists. Of the result's stat, only the czxid is certain to be set.
     /// </summary>
     /// <param name="client">The session that owns it.</param>
     /// <param name="path">The ephemeral znode.</param>
@@ -194,7 +194,12 @@ internal static class OwnNode
                 }
 
                 unsure = true;
-                await build().CommitAsync().ConfigureAwait(false);
+                // A znode that the transaction has written shows its zxid, which saves a read.
+                if (await build().CommitAsync().ConfigureAwait(false) is [.., SetResult set])
+                {
+                    return new(path, default(Stat) with { Czxid = set.Stat.Mzxid });
+                }
+
                 Stat? stat = await InsistAsync(client, () => client.ExistsAsync(path)).ConfigureAwait(false);
                 // If somebody has deleted it at once, this may be the next owner's znode, with that owner's token.
                 return stat is { } made && made.EphemeralOwner == client.SessionId ? new(path, made) : null;

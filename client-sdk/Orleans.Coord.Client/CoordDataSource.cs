@@ -118,12 +118,15 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     {
         while (true)
         {
-            CoordClient client = await GetWhenAsync(
-                static (next, token) => next.WaitForConnectedAsync(token), cancellationToken).ConfigureAwait(false);
+            CoordClient client = await WaitForConnectedAsync(cancellationToken).ConfigureAwait(false);
             yield return client;
             await client.WaitForStateAsync(SessionState.Expired, cancellationToken).ConfigureAwait(false);
         }
     }
+
+    /// <summary>Like <see cref="GetAsync"/>, however long it takes.</summary>
+    internal ValueTask<CoordClient> WaitForConnectedAsync(CancellationToken cancellationToken) =>
+        GetWhenAsync(static (client, token) => client.WaitForConnectedAsync(token), cancellationToken);
 
     /// <summary>
     /// Returns a data source for the same sessions with another root. All paths of its clients and recipes are below

@@ -35,7 +35,8 @@ public abstract class CoordHandle : IAsyncDisposable
     /// <summary>
     /// Cancelled when the lock or place is lost. If the session is lost, this happens before the server can grant it to
     /// anybody else. Releasing it does not cancel the token. The client watches the znode for a delete by somebody
-    /// else. While the server has no room for that watch, the client reads the znode once a second.
+    /// else, from the first use of this token or 20 ms after the grant. While the server has no room for that watch,
+    /// the client reads the znode once a second.
     /// </summary>
     public abstract CancellationToken HandleLostToken { get; }
 

@@ -35,6 +35,27 @@ internal sealed partial class Connection
         }
     }
 
+    /// <summary>
+    /// Like <see cref="ScheduleFlush"/>, but writes at once if no request is under way. On a busy connection it is
+    /// cheaper to let the pool collect the requests of many callers.
+    /// </summary>
+    public void FlushHereIfIdle()
+    {
+        // Inside a silo, the thread that sends may run the replica's turn. A grain's thread must not be used for that.
+        if (_transport is SocketTransport && _sent.IsEmpty && Volatile.Read(ref _flushScheduled) == 0)
+        {
+            lock (_writeGate)
+            {
+                TryWriteBatch();
+            }
+        }
+
+        if (!_session.QueueIsEmpty)
+        {
+            ScheduleFlush();
+        }
+    }
+
     /// <summary>The writer loop. It ends when the queue is empty.</summary>
     void IThreadPoolWorkItem.Execute()
     {
@@ -75,22 +96,33 @@ internal sealed partial class Connection
 
     private void WriteQueued()
     {
-        while (!_dead && !_sendPending)
+        while (TryWriteBatch())
         {
-            _out.Clear(KeepBytes);
-            EncodeDuePing();
-            while (_out.Length < BatchBytes && TryNext(out Request? request))
-            {
-                Encode(request);
-            }
-
-            if (_out.Length == 0)
-            {
-                return;
-            }
-
-            Send();
+            // More may have been queued meanwhile.
         }
+    }
+
+    private bool TryWriteBatch()
+    {
+        if (_dead || _sendPending)
+        {
+            return false;
+        }
+
+        _out.Clear(KeepBytes);
+        EncodeDuePing();
+        while (_out.Length < BatchBytes && TryNext(out Request? request))
+        {
+            Encode(request);
+        }
+
+        if (_out.Length == 0)
+        {
+            return false;
+        }
+
+        Send();
+        return true;
     }
 
     private bool TryNext([NotNullWhen(true)] out Request? request) =>

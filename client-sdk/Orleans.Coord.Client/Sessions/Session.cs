@@ -28,6 +28,7 @@ internal sealed partial class Session
     private volatile Connection? _connection;
     private volatile bool _closing;
     private long _lastZxid;
+    private int _waitingForPlace;
 
     /// <param name="options">The session's own copy, validated.</param>
     /// <param name="after">What to wait for before the first connection; null for nothing.</param>
@@ -78,6 +79,9 @@ internal sealed partial class Session
     /// <summary>Whether no caller's request waits for an answer.</summary>
     public bool IsIdle => _places.CurrentCount == Options.MaxPendingRequests;
 
+    /// <summary>Whether every request so far has its place in the queue, so that no later one can pass it.</summary>
+    public bool HasQueuedAll => Volatile.Read(ref _waitingForPlace) == 0;
+
     /// <summary>
     /// All requests without an answer, each queue in the order of the calls. Other threads may change this at any time.
     /// </summary>
@@ -86,6 +90,9 @@ internal sealed partial class Session
     public bool TryPeek([NotNullWhen(true)] out Request? request) => _queue.TryPeek(out request);
 
     public bool TryDequeue([NotNullWhen(true)] out Request? request) => _queue.TryDequeue(out request);
+
+    /// <summary>Sends what a <see cref="RequestBatch"/> has queued.</summary>
+    public void Flush() => _connection?.FlushHereIfIdle();
 
     public void NoteZxid(long zxid)
     {
@@ -187,8 +194,19 @@ internal sealed partial class Session
         Request<TOperation, T> request, CancellationToken cancellationToken)
         where TOperation : struct, IOperation<T>
     {
-        await WaitForPlaceAsync(request, cancellationToken).ConfigureAwait(false);
-        return await Queue(request, cancellationToken).ConfigureAwait(false);
+        Task<CoordResult<T>> answer;
+        Interlocked.Increment(ref _waitingForPlace);
+        try
+        {
+            await WaitForPlaceAsync(request, cancellationToken).ConfigureAwait(false);
+            answer = Queue(request, cancellationToken);
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _waitingForPlace);
+        }
+
+        return await answer.ConfigureAwait(false);
     }
 
     private Task<CoordResult<T>> Queue<TOperation, T>(
@@ -205,7 +223,11 @@ internal sealed partial class Session
     private void Enqueue(Request request)
     {
         _queue.Enqueue(request);
-        _connection?.ScheduleFlush();
+        if (!RequestBatch.IsOpen(this))
+        {
+            _connection?.ScheduleFlush();
+        }
+
         if (Volatile.Read(ref _end) is not null)
         {
             FailQueued();

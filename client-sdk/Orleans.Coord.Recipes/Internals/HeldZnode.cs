@@ -1,15 +1,23 @@
 namespace Orleans.Coord.Recipes;
 
 /// <summary>
-/// An ephemeral znode that represents a held lock, lease or leadership. It is watched until it is released.
+/// An ephemeral znode that represents a held lock, lease or leadership. It is watched until it is released. Most locks
+/// are released at once, and a watch would cost each a request and an event. So the watch begins when somebody asks for
+/// one of the tokens, or after <see cref="WatchAfter"/>.
 /// </summary>
 internal sealed class HeldZnode : CoordHandle
 {
+    private static readonly TimeSpan WatchAfter = TimeSpan.FromMilliseconds(20);
+
     private readonly ICoordClient _client;
     private readonly bool _inBackground;
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _lost;
     private readonly CancellationTokenSource _revoked = new();
+    private readonly CancellationToken _revokedToken;
+    private readonly ITimer? _watchLater;
+    private int _isWatched;
+    private LineFront? _front;
     private volatile CoordException? _refusal;
     private Task? _release;
 
@@ -24,8 +32,9 @@ internal sealed class HeldZnode : CoordHandle
         FencingToken = node.Stat.Czxid;
         _lost = client.LinkSessionLost();
         // A disposed source no longer returns its token.
-        (HandleLostToken, RevocationRequested) = (_lost.Token, _revoked.Token);
-        WatchAsync().Forget();
+        (Lost, _revokedToken) = (_lost.Token, _revoked.Token);
+        _watchLater = TimeProvider.System.CreateTimer(
+            static held => ((HeldZnode)held!).BeginWatching(), this, WatchAfter, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>The session that holds it.</summary>
@@ -33,6 +42,12 @@ internal sealed class HeldZnode : CoordHandle
 
     /// <summary>Whether another session can take its name after somebody has deleted it.</summary>
     public bool HasSharedName { get; init; }
+
+    /// <summary>The watch that it had as a waiter; null for none.</summary>
+    public Task<WatchEvent>? ChangedSinceWait { get; init; }
+
+    /// <summary>Like <see cref="HandleLostToken"/>, but it does not begin the watch.</summary>
+    public CancellationToken Lost { get; }
 
     /// <summary>Reports its end; null if nobody listened at the grant.</summary>
     public RecipeTelemetry.Hold? Hold { get; set; }
@@ -44,26 +59,43 @@ internal sealed class HeldZnode : CoordHandle
 
     public override long FencingToken { get; }
 
-    public override CancellationToken HandleLostToken { get; }
+    public override CancellationToken HandleLostToken => Watching(Lost);
 
-    public override CancellationToken RevocationRequested { get; }
+    public override CancellationToken RevocationRequested => Watching(_revokedToken);
 
-    public override bool IsHeld => Volatile.Read(ref _release) is null
+    public override bool IsHeld => !IsReleased
         && _client.State is not (SessionState.Expired or SessionState.Closed)
         && !_client.SessionLost.IsCancellationRequested
-        && !HandleLostToken.IsCancellationRequested;
+        && !Lost.IsCancellationRequested
+        && !WasDeleted;
+
+    private bool WasDeleted =>
+        ChangedSinceWait is { IsCompletedSuccessfully: true, Result.Kind: WatchEventKind.Deleted };
+
+    private bool IsReleased => Volatile.Read(ref _release) is not null;
 
     public override CoordTransaction CreateGuardedTransaction() => Guard(_client.CreateTransaction());
 
-    /// <summary>Adds the check that this is still held.</summary>
+    /// <summary>
+    /// Adds the check that this is still held. After the release it asks for a version that the znode does not have,
+    /// because the server may have refused the delete.
+    /// </summary>
     public CoordTransaction Guard(CoordTransaction transaction) =>
-        (HasSharedName ? transaction.IfCreatedAt(Path, FencingToken) : transaction).Check(Path);
+        (HasSharedName ? transaction.IfCreatedAt(Path, FencingToken) : transaction)
+            .Check(Path, IsReleased ? int.MaxValue : CoordClient.AnyVersion);
+
+    /// <summary>Lets its release hand the lock to the next waiter of the session. It disposes the front.</summary>
+    public void HandOverAt(LineFront front) => (_front, front.Holder) = (front, this);
 
     public override async ValueTask DisposeAsync()
     {
-        // After a loss, another session may have a znode of the same name.
-        Task release = ReleaseByAsync(
-            () => OwnNode.DeleteAsync(_client, Path, HasSharedName || !IsHeld ? FencingToken : null));
+        // A release in the background is not sent at once, so that it can share a write with the next acquire.
+        Task release;
+        using (_inBackground ? default : new RequestBatch(_client))
+        {
+            release = Release();
+        }
+
         if (_inBackground)
         {
             release.Forget();
@@ -109,10 +141,24 @@ internal sealed class HeldZnode : CoordHandle
     public Task ReleaseByAsync(Func<Task> delete)
     {
         Hold?.End(isLost: !IsHeld);
+        _watchLater?.Dispose();
         lock (_gate)
         {
             return _release ??= ReleaseOnceAsync(delete);
         }
+    }
+
+    private Task Release()
+    {
+        // After a loss, another session may have a znode of the same name.
+        bool wasHeld = IsHeld;
+        Task release = ReleaseByAsync(
+            () => OwnNode.DeleteAsync(_client, Path, HasSharedName || !wasHeld ? FencingToken : null));
+
+        // The server runs a session's requests in order, so the delete precedes all that the next holder writes.
+        Interlocked.Exchange(ref _front, null)?.Leave(
+            this, handsOver: wasHeld && !release.IsFaulted && _client is CoordClient { Session.HasQueuedAll: true });
+        return release;
     }
 
     private async Task ReleaseOnceAsync(Func<Task> delete)
@@ -128,13 +174,33 @@ internal sealed class HeldZnode : CoordHandle
         }
     }
 
+    private CancellationToken Watching(CancellationToken token)
+    {
+        if (WasDeleted)
+        {
+            Cancel(_lost);
+        }
+
+        BeginWatching();
+        return token;
+    }
+
+    private void BeginWatching()
+    {
+        if (Interlocked.Exchange(ref _isWatched, 1) == 0)
+        {
+            _watchLater?.Dispose();
+            WatchAsync().Forget();
+        }
+    }
+
     private async Task WatchAsync()
     {
         try
         {
-            while (Volatile.Read(ref _release) is null)
+            while (!IsReleased)
             {
-                (ZnodeData? node, Task? changed) = await ReadAsync(HandleLostToken).ConfigureAwait(false);
+                (ZnodeData? node, Task? changed) = await ReadAsync(Lost).ConfigureAwait(false);
                 // Another member may have taken over the name before the watch was set.
                 if (node?.Stat.Czxid != FencingToken)
                 {
@@ -146,7 +212,7 @@ internal sealed class HeldZnode : CoordHandle
                     Cancel(_revoked);
                 }
 
-                await (changed ?? Task.Delay(Refusals.Pause)).WaitAsync(HandleLostToken).ConfigureAwait(false);
+                await (changed ?? Task.Delay(Refusals.Pause)).WaitAsync(Lost).ConfigureAwait(false);
             }
         }
         catch (Exception e) when (e is not OperationCanceledException)

@@ -102,7 +102,7 @@ internal static class RecipeTelemetry
         public Hold(string recipe, string path, HeldZnode held, ActivityContext caller)
         {
             (_recipe, _path, _token, _caller) = (recipe, path, held.FencingToken, caller);
-            held.HandleLostToken.UnsafeRegister(static hold => ((Hold)hold!).End(isLost: true), this);
+            held.Lost.UnsafeRegister(static hold => ((Hold)hold!).End(isLost: true), this);
         }
 
         /// <summary>Only the first call counts.</summary>

@@ -119,8 +119,11 @@ internal sealed class Sessions
     {
         // If no server is available at first, the caller gets the error. Later it waits for the next session, for as
         // long as its token allows.
-        await _source!.GetAsync(cancellationToken).ConfigureAwait(false);
-        await foreach (CoordClient client in _source.WatchAsync(cancellationToken).ConfigureAwait(false))
+        cancellationToken.ThrowIfCancellationRequested();
+        CoordClient client = _source!.Current is { State: SessionState.Connected } ready
+            ? ready
+            : await _source.GetAsync(cancellationToken).ConfigureAwait(false);
+        while (true)
         {
             try
             {
@@ -134,9 +137,10 @@ internal sealed class Sessions
                     throw;
                 }
             }
-        }
 
-        throw new OperationCanceledException(cancellationToken);
+            await client.WaitForStateAsync(SessionState.Expired, cancellationToken).ConfigureAwait(false);
+            client = await _source.WaitForConnectedAsync(cancellationToken).ConfigureAwait(false);
+        }
     }
 
     private static async Task<bool> IsAliveAsync(ICoordClient client, CancellationToken cancellationToken)

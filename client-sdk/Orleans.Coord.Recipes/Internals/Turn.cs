@@ -7,9 +7,19 @@ namespace Orleans.Coord.Recipes;
 /// lock after them (<see cref="LineFront"/>). If the waiter does not know, it asks again. It does so as soon as the
 /// last but one is deleted, while the last one still holds the lock, so that it knows in time.
 /// </summary>
-internal sealed class Turn(LookAhead ahead, CreatedZnode own, LineFront front)
+/// <remarks>
+/// If the last of them is a holder of the same session, the waiter need not wait for the delete. That holder excludes
+/// all others, so nobody is before it, and nobody can come between the two. It hands the lock over when it releases.
+/// </remarks>
+internal sealed class Turn(ICoordClient client, LookAhead ahead, CreatedZnode own, LineFront front, bool takesOver)
 {
     private readonly string _name = Paths.NameOf(own.Path);
+
+    /// <summary>The place's znode.</summary>
+    public CreatedZnode Own => own;
+
+    /// <summary>The last watch on the place; null if it never waited.</summary>
+    public Task<WatchEvent>? OwnChanged { get; private set; }
 
     /// <summary>
     /// Returns true if the lock is granted, false if others come first, and null if somebody else deleted the place.
@@ -61,8 +71,31 @@ internal sealed class Turn(LookAhead ahead, CreatedZnode own, LineFront front)
     /// <summary>Waits for a change. Returns true if it grants the lock, and false if it must ask again.</summary>
     private async Task<bool> IsFreeAfterAsync(PlaceInLine place, Watched<Stat> last, WaitLimit wait)
     {
-        await wait.UntilAsync(Task.WhenAny(place.Own.Changed, last.Changed, place.LastButOne?.Changed ?? last.Changed))
-            .ConfigureAwait(false);
+        OwnChanged = place.Own.Changed;
+        Task? handOver = takesOver && last.Value.EphemeralOwner == own.Stat.EphemeralOwner
+            ? front.WaitForHandOver(last.Value.Czxid)
+            : null;
+        try
+        {
+            await wait.UntilAsync(Task.WhenAny(
+                place.Own.Changed, last.Changed, place.LastButOne?.Changed ?? last.Changed, handOver ?? last.Changed))
+                .ConfigureAwait(false);
+        }
+        finally
+        {
+            if (handOver is not null)
+            {
+                front.StopWaiting(last.Value.Czxid);
+            }
+        }
+
+        // The state checks the clock, so a process that wakes from a pause takes nothing over.
+        if (handOver is { IsCompleted: true } && !place.Own.Changed.IsCompleted
+            && client.State == SessionState.Connected)
+        {
+            return true;
+        }
+
         if (!last.Changed.IsCompleted)
         {
             return false;

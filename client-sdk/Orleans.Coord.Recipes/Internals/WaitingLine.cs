@@ -34,6 +34,8 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
     // That library deletes an empty line's znode, and the numbers start again.
     private bool ReusesNames => options.Layout == LockLayout.DistributedLock;
 
+    private bool ServerKnowsNames => options.Layout is LockLayout.Kazoo or LockLayout.Curator;
+
     /// <summary>
     /// Takes a place and waits for the caller's turn. Returns null if others still come first when the time is over.
     /// The caller leaves by deleting the znode.
@@ -46,44 +48,7 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
         LockPart part, WaitLimit wait, Func<CreatedZnode, Task<bool>>? movesOn = null)
     {
         using LineFront front = LineFront.Join(client, path);
-        var ahead = new LookAhead(client, path, options.Layout is LockLayout.Kazoo or LockLayout.Curator);
-        while (true)
-        {
-            string prefix = Prefix(part);
-            bool isUnique = HasUniqueNames(part);
-            Task<CreatedZnode> creating = isUnique
-                ? OwnNode.CreateSequentialAsync(client, path, prefix, options.Data, options.PathMode)
-                : OwnNode.CreateNumberedAsync(client, path, prefix, options.Data, options.PathMode);
-            options.AsksForPlace?.Invoke(creating);
-            // Sent along with the create and answered after it, so it usually knows the new znode.
-            Task<PlaceInLine?>? asked = isUnique ? ahead.AskAsync(prefix, wait.MayWait, wait.Token) : null;
-            asked?.Forget();
-            CreatedZnode own = await Steps.OrUndoAsync(creating, LeaveAsync, wait.Token).ConfigureAwait(false);
-            options.HasPlace?.Invoke();
-            bool? granted = null;
-            try
-            {
-                var turn = new Turn(ahead, own, front);
-                granted = await turn.WaitAsync(asked, wait).ConfigureAwait(false);
-                if (granted == false && movesOn is not null && await movesOn(own).ConfigureAwait(false))
-                {
-                    using var patient = new WaitLimit(wait.Token);
-                    granted = await turn.WaitAsync(null, patient).ConfigureAwait(false);
-                }
-
-                if (granted is not null)
-                {
-                    return granted == true ? own : null;
-                }
-            }
-            finally
-            {
-                if (granted != true)
-                {
-                    LeaveAsync(own).Forget();
-                }
-            }
-        }
+        return (await TakeTurnAsync(part, front, wait, movesOn).ConfigureAwait(false))?.Own;
     }
 
     /// <summary>Like <see cref="EnterAsync"/>, with a handle.</summary>
@@ -91,14 +56,31 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
     {
         TimeProvider clock = Steps.OptionsOf(client).TimeProvider;
         long asked = clock.GetTimestamp();
-        if (await EnterAsync(part, wait).ConfigureAwait(false) is not { } place)
+        using LineFront front = LineFront.Join(client, path);
+        // One attempt at a lock that this session holds needs no write. The read shows that nobody has freed the lock.
+        if (!wait.MayWait && front.Holder is { IsHeld: true } holder
+            && await client.ReadAsync(holder.Path, wait.Token).ConfigureAwait(false) is not null)
         {
             return null;
         }
 
-        var held = new HeldZnode(client, place, options.ReleaseInBackground) { HasSharedName = ReusesNames };
+        if (await TakeTurnAsync(part, front, wait, movesOn: null).ConfigureAwait(false) is not { } turn)
+        {
+            return null;
+        }
+
+        var held = new HeldZnode(client, turn.Own, options.ReleaseInBackground)
+        {
+            HasSharedName = ReusesNames,
+            ChangedSinceWait = turn.OwnChanged,
+        };
+        if (HandsOver(part))
+        {
+            held.HandOverAt(LineFront.Join(client, path));
+        }
+
         // Waiters of ZooKeeperNetEx do not expect a write to the znode that they watch.
-        if (clock.GetElapsedTime(asked) >= LongWait && options.Layout is LockLayout.Kazoo or LockLayout.Curator)
+        if (clock.GetElapsedTime(asked) >= LongWait && ServerKnowsNames)
         {
             StampAsync(held, clock).Forget();
         }
@@ -150,6 +132,59 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
 
     /// <summary>Whether somebody has asked the holder to release the lock.</summary>
     public static bool IsRevoked(ZnodeData node) => node.Data.Span.SequenceEqual(Revoke);
+
+    private async Task<Turn?> TakeTurnAsync(
+        LockPart part, LineFront front, WaitLimit wait, Func<CreatedZnode, Task<bool>>? movesOn)
+    {
+        var ahead = new LookAhead(client, path, ServerKnowsNames);
+        while (true)
+        {
+            string prefix = Prefix(part);
+            bool isUnique = HasUniqueNames(part);
+            Task<CreatedZnode> creating;
+            Task<PlaceInLine?>? asked;
+            using (new RequestBatch(client))
+            {
+                creating = isUnique
+                    ? OwnNode.CreateSequentialAsync(client, path, prefix, options.Data, options.PathMode)
+                    : OwnNode.CreateNumberedAsync(client, path, prefix, options.Data, options.PathMode);
+                options.AsksForPlace?.Invoke(creating);
+                // Sent along with the create and answered after it, so it usually knows the new znode.
+                asked = isUnique ? ahead.AskAsync(prefix, wait.MayWait, wait.Token) : null;
+            }
+
+            asked?.Forget();
+            CreatedZnode own = await Steps.OrUndoAsync(creating, LeaveAsync, wait.Token).ConfigureAwait(false);
+            options.HasPlace?.Invoke();
+            bool? granted = null;
+            try
+            {
+                var turn = new Turn(client, ahead, own, front, HandsOver(part));
+                granted = await turn.WaitAsync(asked, wait).ConfigureAwait(false);
+                if (granted == false && movesOn is not null && await movesOn(own).ConfigureAwait(false))
+                {
+                    using var patient = new WaitLimit(wait.Token);
+                    granted = await turn.WaitAsync(null, patient).ConfigureAwait(false);
+                }
+
+                if (granted is not null)
+                {
+                    return granted == true ? turn : null;
+                }
+            }
+            finally
+            {
+                if (granted != true)
+                {
+                    LeaveAsync(own).Forget();
+                }
+            }
+        }
+    }
+
+    // ZooKeeper does not repeat a delete whose answer was lost, so there the next holder's writes could pass it.
+    private bool HandsOver(LockPart part) =>
+        part is LockPart.Whole or LockPart.Write && ServerKnowsNames && client is CoordClient { HasLockTurns: true };
 
     private static string RecipeOf(LockPart part) => part switch
     {

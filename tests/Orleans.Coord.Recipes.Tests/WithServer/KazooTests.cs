@@ -12,16 +12,7 @@ public sealed class KazooTests : RecipeTest
     {
         const int Rounds = 40;
         await Client.EnsurePathAsync("/lock");
-        using Process kazoo = Process.Start(new ProcessStartInfo(Python)
-        {
-            ArgumentList =
-            {
-                Path.Combine(AppContext.BaseDirectory, "kazoo_contender.py"),
-                Server + Root, "/lock", "/inside", $"{Rounds}",
-            },
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
+        using Process kazoo = StartKazoo("/inside", Rounds);
         Task<string> output = kazoo.StandardOutput.ReadToEndAsync();
         Task<string> errors = kazoo.StandardError.ReadToEndAsync();
         var mutex = new CoordLock(Client, "/lock");
@@ -40,6 +31,36 @@ public sealed class KazooTests : RecipeTest
         Assert.Equal("", await errors);
         Assert.Equal(0, kazoo.ExitCode);
     }
+
+    [KazooFact]
+    public async Task A_waiter_of_kazoo_between_two_of_one_session_has_its_turn()
+    {
+        await Client.EnsurePathAsync("/lock");
+        await Client.EnsurePathAsync("/visits");
+        var mutex = new CoordLock(Client, "/lock");
+        CoordHandle first = await mutex.AcquireAsync().Soon();
+        using Process kazoo = StartKazoo("/visits/inside", rounds: 1);
+        await ChildrenAsync("/lock", 2);
+        Task<CoordHandle> waiting = mutex.AcquireAsync();
+        await ChildrenAsync("/lock", 3);
+
+        Task release = first.DisposeAsync().AsTask();
+        await using CoordHandle last = await waiting.Soon();
+        // kazoo has made its znode, and deleted it.
+        Assert.Equal(2, (await Client.ExistsAsync("/visits"))!.Value.Cversion);
+        await Task.WhenAll(release, kazoo.WaitForExitAsync()).Soon();
+        Assert.Equal(0, kazoo.ExitCode);
+    }
+
+    private Process StartKazoo(string inside, int rounds) => Process.Start(new ProcessStartInfo(Python)
+    {
+        ArgumentList =
+        {
+            Path.Combine(AppContext.BaseDirectory, "kazoo_contender.py"), Server + Root, "/lock", inside, $"{rounds}",
+        },
+        RedirectStandardOutput = true,
+        RedirectStandardError = true,
+    })!;
 
     [AttributeUsage(AttributeTargets.Method)]
     private sealed class KazooFactAttribute : ServerFactAttribute

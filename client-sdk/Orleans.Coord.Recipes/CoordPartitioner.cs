@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 
 namespace Orleans.Coord.Recipes;
 
@@ -15,7 +16,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
     /// <summary>Prepares a partitioner. Sends nothing yet.</summary>
     /// <param name="client">The session to use.</param>
     /// <param name="path">The parent of the partitioner's znodes; created if it is missing.</param>
-    /// <param name="partitions">The number of partitions, the same everywhere.</param>
+    /// <param name="partitions">The number of partitions. Older workers with another number must leave first.</param>
     public CoordPartitioner(ICoordClient client, string path, int partitions)
         : this(new Sessions(client), path, partitions)
     {
@@ -26,7 +27,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
     /// </summary>
     /// <param name="source">The sessions to use, one after the other.</param>
     /// <param name="path">The parent of the partitioner's znodes; created if it is missing.</param>
-    /// <param name="partitions">The number of partitions, the same everywhere.</param>
+    /// <param name="partitions">The number of partitions. Older workers with another number must leave first.</param>
     public CoordPartitioner(CoordDataSource source, string path, int partitions)
         : this(new Sessions(source), path, partitions)
     {
@@ -81,6 +82,20 @@ public sealed class CoordPartitioner : ICoordPartitioner
         return place < 0 ? [] : Enumerable.Range(0, partitions).Where(i => i % sorted.Length == place);
     }
 
+    // With another number of partitions, the same work belongs to another lock. So a worker waits while an older one
+    // has another number. Older workers can only leave, so none that works must ever stop for this reason. A worker
+    // that does not tell its number counts as agreeing.
+    private static List<string> ActiveAmong(IReadOnlyList<GroupMember> workers)
+    {
+        GroupMember[] byAge = [.. workers.OrderBy(static worker => worker.FencingToken)];
+        ReadOnlyMemory<byte> number = Array.Find(byAge, static worker => !worker.Data.IsEmpty)?.Data ?? default;
+        return
+        [
+            .. byAge.TakeWhile(worker => worker.Data.IsEmpty || worker.Data.Span.SequenceEqual(number.Span))
+                .Select(static worker => worker.Id),
+        ];
+    }
+
     // Ends only with an exception.
     private async Task<bool> RunAsync(
         ICoordClient client, string worker, Func<int, CoordHandle, CancellationToken, Task> work,
@@ -98,8 +113,9 @@ public sealed class CoordPartitioner : ICoordPartitioner
         CancellationToken cancellationToken)
     {
         var workers = new CoordGroup(client, _workers) { NeedsOwners = true };
+        byte[] partitions = Encoding.UTF8.GetBytes(Partitions.ToString(CultureInfo.InvariantCulture));
         CoordHandle membership =
-            await workers.JoinAsync(worker, default, null, cancellationToken).ConfigureAwait(false);
+            await workers.JoinAsync(worker, partitions, null, cancellationToken).ConfigureAwait(false);
         await using (membership.ConfigureAwait(false))
         {
             var running = new Dictionary<int, Share>();
@@ -132,7 +148,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
         ICoordClient client, string worker, IReadOnlyList<GroupMember> members, Dictionary<int, Share> running,
         Func<int, CoordHandle, CancellationToken, Task> work, CancellationTokenSource leave)
     {
-        var mine = ShareOf(worker, [.. members.Select(static member => member.Id)], Partitions).ToHashSet();
+        var mine = ShareOf(worker, ActiveAmong(members), Partitions).ToHashSet();
         await StopAsync(running, [.. running.Keys.Where(i => !mine.Contains(i) || running[i].Work.IsCompleted)])
             .ConfigureAwait(false);
         foreach (int partition in mine.Where(i => !running.ContainsKey(i)))

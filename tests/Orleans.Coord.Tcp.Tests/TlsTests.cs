@@ -41,6 +41,29 @@ public sealed class TlsTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData("a.example", "", true)]
+    [InlineData("B.example", "b.example", true)]
+    [InlineData("10.0.0.2", "10.0.0.2", true)]
+    [InlineData("d.coord.example", "*.coord.example", true)]
+    [InlineData("shop.example", "*", true)]
+    [InlineData("shop.example", "b.example", false)]
+    [InlineData("shopcoord.example", "*.coord.example", false)]
+    [InlineData("*.example", "b.example", false)]
+    public void A_server_certificate_of_the_authority_is_a_members_only_by_its_name(
+        string host, string known, bool isMember)
+    {
+        using X509Certificate2 own = Issue(_authority, host: "a.example");
+        using X509Certificate2 shown = Issue(_authority, host: host);
+        var trust = new PeerTrust(
+            new() { Certificate = own, TrustedAuthorities = [_authority], MemberNames = [known] });
+
+        string? refusal = trust.Refuse(shown, sent: null);
+
+        Assert.Equal(isMember, refusal is null);
+        Assert.True(isMember || refusal!.Contains($"'{host}', which is not the name of a member"), refusal);
+    }
+
     [Fact]
     public async Task Thumbprints_are_trust_enough()
     {
@@ -296,13 +319,24 @@ public sealed class TlsTests : IDisposable
         return signed.CopyWithPrivateKey(key);
     }
 
-    private static X509Certificate2 Issue(X509Certificate2 authority, string? issuerUrl = null, bool isClient = false)
+    private static X509Certificate2 Issue(
+        X509Certificate2 authority, string? issuerUrl = null, bool isClient = false, string? host = null)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=member", key, HashAlgorithmName.SHA256);
         if (isClient)
         {
             request.CertificateExtensions.Add(ClientsOnly);
+        }
+
+        if (host is not null)
+        {
+            var names = new SubjectAlternativeNameBuilder();
+            Action add = IPAddress.TryParse(host, out IPAddress? address)
+                ? () => names.AddIpAddress(address)
+                : () => names.AddDnsName(host);
+            add();
+            request.CertificateExtensions.Add(names.Build());
         }
 
         if (issuerUrl is not null)

@@ -177,4 +177,10 @@ internal sealed record PeerTlsSettings
         "The PEM file with the authorities that issue the members' certificates",
         Ways = Ways.Disks | Ways.ProgramWithStore)]
     public string CaFile { get; init; } = "";
+
+    [Setting(
+        "Further names that make a certificate a silo's, separated by commas: `d.example,*.coord.example`. The hosts "
+        + "in `Cluster` or `Members`, and the first name in this silo's own certificate, always do. `*` means every "
+        + "server certificate of the authority")]
+    public string Names { get; init; } = "";
 }

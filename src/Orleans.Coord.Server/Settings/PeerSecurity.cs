@@ -47,7 +47,9 @@ internal sealed record PeerSecurity(PeerCertificates? Tls, EnsembleKey? Key, str
 
     private static PeerSecurity Of(CoordSettings settings, string ports, string address, string listening)
     {
-        PeerCertificates? tls = PeerTlsFiles.Open(settings.PeerTls);
+        PeerCertificates? tls = PeerTlsFiles.Open(
+            settings.PeerTls,
+            settings.HasList ? [.. ClusterList.Of(settings).Entries.Select(static entry => entry.Host)] : []);
         EnsembleKey? key = LoadKey(settings);
         if (tls is not null && key is not null)
         {

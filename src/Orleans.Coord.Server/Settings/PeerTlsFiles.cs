@@ -9,10 +9,12 @@ internal static class PeerTlsFiles
     /// <summary>
     /// The certificates, which are read again when the files change. Null if none is named: links without TLS.
     /// </summary>
+    /// <param name="settings">The files.</param>
+    /// <param name="hosts">The hosts of the listed members.</param>
     /// <exception cref="StartupException">A file is missing or has other content; the message names it.</exception>
-    public static PeerCertificates? Open(PeerTlsSettings settings)
+    public static PeerCertificates? Open(PeerTlsSettings settings, params string[] hosts)
     {
-        if (Load(settings) is not { } first)
+        if (Load(settings, hosts) is not { } first)
         {
             return null;
         }
@@ -30,7 +32,7 @@ internal static class PeerTlsFiles
             }
 
             // Existing links would hide a useless certificate until one of them breaks.
-            PeerTlsOptions next = Load(settings)!;
+            PeerTlsOptions next = Load(settings, hosts)!;
             Checked(settings, next, renew: null);
             (DateTime from, DateTime to) =
                 (next.Certificate.NotBefore.ToUniversalTime(), next.Certificate.NotAfter.ToUniversalTime());
@@ -72,7 +74,7 @@ internal static class PeerTlsFiles
     private static string Print(PeerTlsSettings settings) =>
         CertificateFiles.Fingerprint(settings.CertificateFile, settings.KeyFile, settings.CaFile);
 
-    private static PeerTlsOptions? Load(PeerTlsSettings settings)
+    private static PeerTlsOptions? Load(PeerTlsSettings settings, string[] hosts)
     {
         if (settings.CertificateFile.Length + settings.KeyFile.Length + settings.CaFile.Length == 0)
         {
@@ -95,7 +97,11 @@ internal static class PeerTlsFiles
             apart ? nameof(settings.KeyFile) : nameof(settings.CertificateFile),
             apart ? settings.KeyFile : settings.CertificateFile,
             file => CertificateFiles.ReadIdentity(settings.CertificateFile, file));
-        return new PeerTlsOptions { Certificate = own, Intermediates = [.. chain], TrustedAuthorities = [.. trusted] };
+        return new PeerTlsOptions
+        {
+            Certificate = own, Intermediates = [.. chain], TrustedAuthorities = [.. trusted],
+            MemberNames = [.. hosts, .. InputList.Split(settings.Names)],
+        };
     }
 
     private static T Read<T>(string setting, string file, Func<string, T> read)

@@ -3,8 +3,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace Orleans.Coord.Tcp;
 
 /// <summary>
-/// Mutual TLS between the members: both sides show a certificate and check the other's. Names in certificates do not
-/// matter, so trust only what is issued for this ensemble. A certificate for clients only is not a member's.
+/// Mutual TLS between the members: both sides show a certificate and check the other's. A certificate for clients only
+/// is not a member's.
 /// </summary>
 public sealed record PeerTlsOptions
 {
@@ -16,6 +16,12 @@ public sealed record PeerTlsOptions
 
     /// <summary>The ensemble's authorities. A certificate is trusted if one of them issued it.</summary>
     public IReadOnlyList<X509Certificate2> TrustedAuthorities { get; init; } = [];
+
+    /// <summary>
+    /// A member's certificate must have one of these names, or the first name of this member's own certificate.
+    /// <c>*.example</c> stands for all names that end in <c>.example</c>, and <c>*</c> for any certificate.
+    /// </summary>
+    public IReadOnlyList<string> MemberNames { get; init; } = [];
 
     /// <summary>
     /// Certificates that are trusted regardless of their issuer: the SHA-256 of each, in hexadecimal digits with or

@@ -5,7 +5,7 @@ namespace Orleans.Coord.Tcp;
 
 /// <summary>
 /// Decides which certificates of other members are trusted. Only the ensemble's own settings count. The machine's store
-/// of authorities and names in certificates do not. Any thread may ask.
+/// of authorities does not. Any thread may ask.
 /// </summary>
 public sealed class PeerTrust
 {
@@ -15,6 +15,8 @@ public sealed class PeerTrust
     private readonly X509Certificate2Collection _authorities;
     private readonly X509Certificate2Collection _intermediates;
     private readonly HashSet<string> _thumbprints;
+    private readonly string[] _memberNames;
+    private readonly string? _ownName;
     private readonly EnsembleCertificate? _ensemble;
 
     /// <summary>Reads what is trusted from the TLS settings.</summary>
@@ -42,6 +44,8 @@ public sealed class PeerTrust
         }
 
         _authorities = [.. options.TrustedAuthorities];
+        _memberNames = [.. options.MemberNames];
+        _ownName = NamesOf(options.Certificate).FirstOrDefault();
         _intermediates = [.. options.Intermediates];
         _thumbprints = options.TrustedThumbprints
             .Select(print => print.Replace(":", "", StringComparison.Ordinal))
@@ -105,11 +109,7 @@ public sealed class PeerTrust
 
         if (_authorities.Count > 0 && chain.Build(shown))
         {
-            // An authority for clients must not make members either.
-            return isMember && chain.ChainElements.FirstOrDefault(static link => !MayServe(link.Certificate)) is { } bad
-                ? $"its certificate '{CertificateFiles.ForLog(bad.Certificate.Subject)}' is for clients only. A "
-                    + "member's certificate must allow server authentication too"
-                : null;
+            return isMember ? RefuseAsMember(shown, chain) : null;
         }
 
         string why = string.Join(", ", chain.ChainStatus.Select(static status => status.Status).Distinct());
@@ -117,6 +117,41 @@ public sealed class PeerTrust
         string issuer = CertificateFiles.ForLog(shown.Issuer);
         return $"its certificate '{subject}', issued by '{issuer}', is not trusted ({why}). Use a "
             + "certificate of an authority in this member's Coord:PeerTls:CaFile, or add its authority to that file";
+    }
+
+    private string? RefuseAsMember(X509Certificate2 shown, X509Chain chain)
+    {
+        // An authority for clients must not make members either.
+        if (chain.ChainElements.FirstOrDefault(static link => !MayServe(link.Certificate)) is { } bad)
+        {
+            return $"its certificate '{CertificateFiles.ForLog(bad.Certificate.Subject)}' is for clients only. A "
+                + "member's certificate must allow server authentication too";
+        }
+
+        // The authority may also issue the certificates of web servers.
+        string[] names = NamesOf(shown);
+        return _memberNames.Contains("*") || Array.Exists(names, IsMemberName)
+            ? null
+            : $"its certificate is for '{CertificateFiles.ForLog(string.Join(", ", names))}', which is not the name of "
+                + "a member. If it is a silo of this cluster, add its name to Coord:PeerTls:Names on all silos";
+    }
+
+    private bool IsMemberName(string name) => name.Equals(_ownName, StringComparison.OrdinalIgnoreCase)
+        || Array.Exists(_memberNames, known => known is ['*', '.', ..]
+            ? name.EndsWith(known[1..], StringComparison.OrdinalIgnoreCase)
+            : name.Equals(known, StringComparison.OrdinalIgnoreCase));
+
+    // As in TLS, the common name counts only if there is no alternative name.
+    private static string[] NamesOf(X509Certificate2 certificate)
+    {
+        string[] names =
+        [
+            .. certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>().SelectMany(static all =>
+                all.EnumerateDnsNames().Concat(all.EnumerateIPAddresses().Select(static one => one.ToString()))),
+        ];
+        return names.Length > 0 ? names
+            : certificate.GetNameInfo(X509NameType.DnsName, forIssuer: false) is { Length: > 0 } common ? [common]
+            : [];
     }
 
     // Anybody can choose this name, so it only selects the message of a refusal.

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Server;
@@ -53,8 +54,8 @@ public static class CoordClusterExtensions
     /// <remarks>
     /// The cluster id and the service id are <c>coord</c>, Orleans' address follows from the members, and a silo is
     /// declared dead after about eight seconds. Whatever the application configures itself stays, also its own grain
-    /// storage, reminders and grain directory. <see cref="CoordClusterOptions.KeepClustering"/> leaves the membership
-    /// to the application too.
+    /// storage, reminders and grain directory. With such a store, it must name its service id.
+    /// <see cref="CoordClusterOptions.KeepClustering"/> leaves the membership to the application too.
     /// </remarks>
     /// <param name="silo">The silo under construction.</param>
     /// <param name="configure">Sets the members, the key and, on a member, the data directory.</param>
@@ -67,7 +68,7 @@ public static class CoordClusterExtensions
             (CoordSettings settings, RootGroupClustering clustering) = options.Folder is null
                 ? AddFurtherSilo(silo, options, given)
                 : AddMember(silo, options, given);
-            clustering.AddProviders(silo, options.Providers);
+            DefaultProviders providers = clustering.AddProviders(silo, options.Providers, options.LeftOut);
             silo.Services.AddCoordGrainClient();
             if (options.KeepClustering)
             {
@@ -77,7 +78,18 @@ public static class CoordClusterExtensions
             StartStep.Add(
                 silo, ServiceLifecycleStage.First, static (all, _) => TestClusterMark.RefuseUnmarkedAsync(all));
             StopWithoutQuorum.AddTo(silo);
-            AddIds(silo.Services, settings);
+            // A string of our own shows whether the application has named its id, even if it has named the same.
+            string id = new(settings.ClusterId.AsSpan());
+            AddIds(silo.Services, id);
+            StartStep.Add(silo, ServiceLifecycleStage.First, (all, _) =>
+            {
+                if (ReferenceEquals(all.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId, id))
+                {
+                    providers.RefuseOwnStore(silo.Services, all, id);
+                }
+
+                return Task.CompletedTask;
+            });
             OrleansDefaults.AddMembershipTimings(silo.Services);
             OrleansDefaults.AddKeepAlive(silo.Services);
             OrleansDefaults.AddEndpoints(silo.Services, settings);
@@ -112,7 +124,7 @@ public static class CoordClusterExtensions
             if (!options.KeepClustering)
             {
                 clustering.AddGateways(client);
-                AddIds(client.Services, settings);
+                AddIds(client.Services, settings.ClusterId);
             }
         });
         return client;
@@ -151,8 +163,8 @@ public static class CoordClusterExtensions
     private static RootGroupClustering OfMembers(CoordSettings settings) =>
         new(MemberPorts.Of(settings), ClusterList.Of(settings).Entries, prefersFirst: false);
 
-    private static void AddIds(IServiceCollection services, CoordSettings settings) =>
-        OrleansDefaults.Add<ClusterOptions>(services, ids => ids.ClusterId = ids.ServiceId = settings.ClusterId);
+    private static void AddIds(IServiceCollection services, string id) =>
+        OrleansDefaults.Add<ClusterOptions>(services, ids => ids.ClusterId = ids.ServiceId = id);
 
     private static void WithOptions(
         IServiceCollection services, Action<CoordClusterOptions> configure,

@@ -18,8 +18,8 @@ public sealed class CoordClusterOptions
     public string? Key { get; set; }
 
     /// <summary>
-    /// The folder of a member's log and snapshots. Null for a further silo: it keeps no data, does not vote, and may
-    /// come and go at any time. Orleans clients ignore it.
+    /// The folder of a member's log and snapshots: an absolute path on a disk that lasts. Null for a further silo: it
+    /// keeps no data, does not vote, and may come and go at any time. Orleans clients ignore it.
     /// </summary>
     public string? DataDirectory { get; set; }
 
@@ -37,7 +37,7 @@ public sealed class CoordClusterOptions
 
     /// <summary>
     /// A member's port for ZooKeeper clients and for the command <c>coord</c>. 0 takes a free one. Null means none.
-    /// The key does not protect it: see <c>docs/SECURITY.md</c>.
+    /// On a network, <c>Settings["AllowAnonymous"]</c> must say who may use it without a login.
     /// </summary>
     public int? ClientPort { get; set; }
 
@@ -51,7 +51,8 @@ public sealed class CoordClusterOptions
     /// <summary>
     /// Which of Orleans' providers the cluster supplies, the same on all silos. By default all, and none with
     /// <see cref="KeepClustering"/>. A provider that the application adds itself wins in any case: before or after this
-    /// call, in code or in its configuration.
+    /// call, in code or in its configuration. If the tree has states or reminders that the silo would then not use, it
+    /// starts only if you leave that provider out here.
     /// </summary>
     public CoordClusterProviders Providers
     {
@@ -68,6 +69,9 @@ public sealed class CoordClusterOptions
 
     /// <inheritdoc cref="CoordServerOptions.Folder"/>
     internal string? Folder => CoordServerOptions.FolderOf(Settings, DataDirectory);
+
+    /// <summary>The providers that the application itself has chosen to do without.</summary>
+    internal CoordClusterProviders LeftOut => CoordClusterProviders.All & ~(_providers ?? CoordClusterProviders.All);
 
     internal Ways Way => KeepClustering ? Ways.KeepClustering : Ways.UseCoordCluster;
 

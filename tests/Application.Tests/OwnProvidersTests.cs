@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Coord.Server;
 using Orleans.GrainDirectory;
 using Orleans.Runtime.Hosting;
@@ -38,7 +40,7 @@ public sealed class OwnProvidersTests
     }
 
     [Fact]
-    public async Task A_start_warns_of_states_and_reminders_that_are_no_longer_used()
+    public async Task States_and_reminders_in_the_tree_are_left_behind_only_by_name()
     {
         await using var cluster = new OwnCluster();
         IHost first = await cluster.StartAsync(silo => silo.UseCoordCluster(cluster.Member));
@@ -51,7 +53,13 @@ public sealed class OwnProvidersTests
             Period = TimeSpan.FromDays(1),
         });
         await cluster.StopAsync(first);
-        Assert.Equal(0, cluster.Log.Count(1160));
+
+        Assert.Contains(
+            "1 grain states in /zookeeper/orleans/coord/storage/Default",
+            await RefusalAsync(cluster, static silo => silo.AddMemoryGrainStorageAsDefault()));
+        Assert.Contains(
+            "1 reminders in /zookeeper/orleans/coord/reminders",
+            await RefusalAsync(cluster, static silo => silo.UseInMemoryReminderService()));
 
         IHost second = await cluster.StartAsync(silo => silo.AddMemoryGrainStorageAsDefault().UseCoordCluster(options =>
         {
@@ -60,20 +68,44 @@ public sealed class OwnProvidersTests
         }));
         Assert.Null(second.Services.GetService<IReminderTable>() ?? (object?)DirectoryOf(second.Services));
         Assert.Equal(1, await PurseOf(second).AddAsync(1));
-        Assert.True(cluster.Log.Has(1160, "1 grain states in /zookeeper/orleans/coord/storage/Default"));
-        Assert.True(cluster.Log.Has(1160, "1 reminders in /zookeeper/orleans/coord/reminders"));
         await cluster.StopAsync(second);
 
         IHost third = await cluster.StartAsync(silo => silo.UseCoordCluster(cluster.Member));
         Assert.Equal(6, await PurseOf(third).AddAsync(1));
-        Assert.Equal(2, cluster.Log.Count(1160));
     }
+
+    [Theory]
+    [InlineData("Default", "coord")]
+    [InlineData("orders", "default")]
+    public async Task A_store_of_its_own_needs_a_service_id(string provider, string serviceId)
+    {
+        await using var cluster = new OwnCluster();
+        Action<ISiloBuilder> store = silo => silo.Services.AddGrainStorage(provider, static (_, _) => new OwnStorage());
+        Assert.Contains($"'{provider}' in a store of its own, but names no", await RefusalAsync(cluster, store));
+
+        IHost named = await cluster.StartAsync(
+            store + (silo => silo.UseCoordCluster(cluster.Member)), $"--Orleans:ServiceId={serviceId}");
+        Assert.Equal(serviceId, named.Services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId);
+    }
+
+    private static async Task<string> RefusalAsync(OwnCluster cluster, Action<ISiloBuilder> own) =>
+        (await Assert.ThrowsAsync<CoordServerException>(
+            () => cluster.StartAsync(own + (silo => silo.UseCoordCluster(cluster.Member))))).Message;
 
     private static IGrainDirectory? DirectoryOf(IServiceProvider services) =>
         services.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY);
 
     private static IPurseGrain PurseOf(IHost silo) =>
         silo.Services.GetRequiredService<IGrainFactory>().GetGrain<IPurseGrain>("ann");
+
+    private sealed class OwnStorage : IGrainStorage
+    {
+        public Task ReadStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> state) => Task.CompletedTask;
+
+        public Task WriteStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> state) => Task.CompletedTask;
+
+        public Task ClearStateAsync<T>(string stateName, GrainId grainId, IGrainState<T> state) => Task.CompletedTask;
+    }
 
     private sealed class OwnDirectory : IGrainDirectory, ILifecycleParticipant<ISiloLifecycle>
     {

@@ -1,8 +1,9 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Client;
+using Orleans.Providers;
 using Orleans.Storage;
 
 namespace Orleans.Coord.Server.Clustered;
@@ -11,9 +12,9 @@ namespace Orleans.Coord.Server.Clustered;
 /// Gives an application's silo grain storage, reminders and a grain directory in a tree, unless it has its own.
 /// </summary>
 /// <param name="connect">Makes a client's options lead to the tree.</param>
-internal sealed partial class DefaultProviders(Action<CoordClientOptions> connect)
+internal sealed class DefaultProviders(Action<CoordClientOptions> connect)
 {
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
 
     // A provider asks for its session when it is created. So these also notice one that the application has wrapped.
     private volatile bool _hasStates;
@@ -56,55 +57,90 @@ internal sealed partial class DefaultProviders(Action<CoordClientOptions> connec
         }
     }
 
-    /// <summary>Warns if the tree has states or reminders that this silo's grains will not see.</summary>
+    /// <summary>
+    /// Throws if the application has a store of its own. Its providers keep everything under the service id, and ours
+    /// differs from Orleans' default.
+    /// </summary>
+    /// <param name="registered">The silo's registrations.</param>
     /// <param name="services">The silo's services.</param>
-    /// <param name="root">The path that the sessions see as <c>/</c>.</param>
-    /// <param name="logger">Gets the warnings.</param>
-    public async Task WarnOfUnusedDataAsync(IServiceProvider services, string root, ILogger logger)
+    /// <param name="serviceId">Our default, which the application has not replaced.</param>
+    /// <exception cref="CoordServerException">The application must name its service id.</exception>
+    public void RefuseOwnStore(IServiceCollection registered, IServiceProvider services, string serviceId)
     {
-        _ = (services.GetService<IGrainStorage>(), services.GetService<IReminderTable>());
-        if (_hasStates && _hasReminders)
+        string? own = registered.Where(static one => one.IsKeyedService && one.ServiceType == typeof(IGrainStorage))
+            .Select(static one => one.ServiceKey).OfType<string>()
+            .Where(name => services.GetKeyedService<IGrainStorage>(name) is not MemoryGrainStorage
+                && !(name == ProviderConstants.DEFAULT_STORAGE_PROVIDER_NAME && _hasStates))
+            .Select(static name => $"the grain storage '{name}'").FirstOrDefault();
+        // Orleans does not publish the type of its reminders in memory.
+        if (services.GetService<IReminderTable>()?.GetType().Name is not (null or "InMemoryReminderTable")
+            && !_hasReminders)
         {
-            return;
+            own ??= "its reminders";
         }
 
-        string service = $"/orleans/{services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId}";
-        var options = new CoordClientOptions { ConnectTimeout = _timeout, OperationTimeout = _timeout };
-        connect(options);
-        try
+        if (own is not null)
         {
-            await using CoordClient client = await CoordClient.ConnectAsync(options);
-            (bool IsUsed, string What, string Path)[] kinds =
-            [
-                (_hasStates, "grain states", $"{service}/storage/Default"),
-                (_hasReminders, "reminders", $"{service}/reminders"),
-            ];
-            foreach ((bool isUsed, string what, string path) in kinds)
-            {
-                // The children are folders, which stay when they are empty.
-                if (!isUsed && await client.ExistsAsync(path, ReadMode.Linearizable) is { } folder
-                    && await client.CountDescendantsAsync(path) - folder.NumChildren is > 0 and int count)
-                {
-                    Unused(logger, count, what, root + path);
-                }
-            }
-        }
-        catch (CoordException e)
-        {
-            Unchecked(logger, e);
+            throw new CoordServerException(
+                $"The application keeps {own} in a store of its own, but names no ServiceId. Under another id than "
+                + "before, the store would seem empty. Set ClusterOptions.ServiceId or Orleans:ServiceId: to 'default' "
+                + $"if the data are from before UseCoordCluster, or to '{serviceId}' if it has run with that call.");
         }
     }
 
-    [LoggerMessage(
-        1160, LogLevel.Warning,
-        "The tree has {Count} {What} in {Path} that this silo does not use: the application has a provider of its "
-        + "own, or CoordClusterOptions.Providers leaves ours out. To use them again, undo that. Otherwise delete that "
-        + "path. See docs/UPGRADING.md")]
-    private static partial void Unused(ILogger logger, int count, string what, string path);
+    /// <summary>Throws if the tree has states or reminders that this silo's grains would not see.</summary>
+    /// <param name="services">The silo's services.</param>
+    /// <param name="root">The path that the sessions see as <c>/</c>.</param>
+    /// <param name="leftOut">The providers that the application has left out by name.</param>
+    /// <exception cref="CoordServerException">The application must choose.</exception>
+    public async Task RefuseUnusedDataAsync(IServiceProvider services, string root, CoordClusterProviders leftOut)
+    {
+        _ = (services.GetService<IGrainStorage>(), services.GetService<IReminderTable>());
+        string service = $"/orleans/{services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId}";
+        if (!_hasStates && !leftOut.HasFlag(CoordClusterProviders.GrainStorage))
+        {
+            await RequireEmptyAsync($"{service}/storage/Default", "grain states", CoordClusterProviders.GrainStorage);
+        }
 
-    [LoggerMessage(
-        1161, LogLevel.Warning,
-        "Could not check whether the tree has grain states or reminders that this silo does not use. The next start "
-        + "checks again")]
-    private static partial void Unchecked(ILogger logger, Exception error);
+        if (!_hasReminders && !leftOut.HasFlag(CoordClusterProviders.Reminders))
+        {
+            await RequireEmptyAsync($"{service}/reminders", "reminders", CoordClusterProviders.Reminders);
+        }
+
+        async Task RequireEmptyAsync(string path, string what, CoordClusterProviders provider)
+        {
+            CancellationToken stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+            if (await CountAsync(path, stopping) is > 0 and int count)
+            {
+                throw new CoordServerException(
+                    $"The tree has {count} {what} in {root}{path}, but this silo has another provider for them, or "
+                    + $"none. Nothing copies them. To go on using them, remove that provider, and keep {provider} in "
+                    + $"CoordClusterOptions.Providers. To begin without them, set Providers without {provider}.");
+            }
+        }
+    }
+
+    // Like the rest of the start, this waits for a majority of the members.
+    private async Task<int> CountAsync(string path, CancellationToken stopping)
+    {
+        var options = new CoordClientOptions();
+        connect(options);
+        await using var sessions = new CoordDataSource(options);
+        for (; ; await Task.Delay(_pause, stopping))
+        {
+            try
+            {
+                CoordClient client = await sessions.GetAsync(stopping);
+                // The children are folders, which stay when they are empty.
+                return await client.ExistsAsync(path, ReadMode.Linearizable, stopping) is { } folder
+                    ? await client.CountDescendantsAsync(path, stopping) - folder.NumChildren
+                    : 0;
+            }
+            catch (CoordException e) when (e.Code
+                is CoordErrorCode.ConnectionLoss or CoordErrorCode.SessionExpired or CoordErrorCode.OperationTimeout)
+            {
+                continue;
+            }
+        }
+    }
 }

@@ -63,7 +63,7 @@ internal sealed partial class RootGroupClustering(
     /// <summary>
     /// Gives a silo reminders, a grain directory and grain storage, which only holders of the key see.
     /// </summary>
-    public void AddProviders(ISiloBuilder silo, CoordClusterProviders wanted)
+    public DefaultProviders AddProviders(ISiloBuilder silo, CoordClusterProviders wanted, CoordClusterProviders leftOut)
     {
         var providers = new DefaultProviders(options => Configure(options, Permissions.None));
         providers.AddTo(silo, wanted);
@@ -71,7 +71,8 @@ internal sealed partial class RootGroupClustering(
             all => all.GetService<DevelopmentSilo>() is null ? Access : Access with { Members = 1 });
         StartStep.Add(
             silo, ServiceLifecycleStage.ApplicationServices,
-            (services, logger) => providers.WarnOfUnusedDataAsync(services, Root, logger));
+            (services, _) => providers.RefuseUnusedDataAsync(services, Root, leftOut));
+        return providers;
     }
 
     /// <summary>Lets an Orleans client find the silos in the tree.</summary>

@@ -32,12 +32,13 @@ internal static class SettingsPage
     [
         ("The usual ones", [
             "DataDirectory", "ClientPort", "ClientAddress", "EnsembleKeyFile", "MemberAddress", "AdminPort",
-            "Dashboard", "Backup:To", "MemoryBytes"]),
+            "AllowAnonymous", "Dashboard", "Backup:To", "MemoryBytes"]),
         (Members, []),
         ("Sessions and znodes", [
             "TickTimeMs", "MinSession", "MaxSessionTimeoutMs", "ReadOnlyMode", "LocalSessions", "ExtendedTypes",
             "EnforceQuota", "ContainerCheckMs"]),
-        ("Disk and backups", ["SegmentBytes", "SnapshotLogBytes", "DiskReserveBytes", "AcceptTailLoss", "Backup:"]),
+        ("Disk and backups", [
+            "SegmentBytes", "SnapshotLogBytes", "DiskReserveBytes", "AcceptTailLoss", "TemporaryData", "Backup:"]),
         ("Namespaces", ["Zone", "Namespace", "HealAfterMs"]),
         ("Monitoring and the admin port", ["Admin", "AuditLog", "SlowRequestMs", "OtlpEndpoint", "FourLetterWords"]),
         ("Logins and TLS for clients", [

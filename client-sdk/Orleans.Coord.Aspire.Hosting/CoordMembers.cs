@@ -48,6 +48,7 @@ internal sealed class CoordMembers : IHealthCheck, IAsyncDisposable
                 options.Settings[name] = value;
             }
 
+            options.InMemory = options.DataDirectory is null && !options.Settings.ContainsKey("DataDirectory");
             return StartAsync(options, stop);
         })];
         try

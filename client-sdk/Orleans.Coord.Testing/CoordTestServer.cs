@@ -79,6 +79,8 @@ public sealed class CoordTestServer : IAsyncDisposable
             throw new InvalidOperationException("The server is running");
         }
 
+        _options.InMemory |= _options.Folder is null;
+        _options.Settings.TryAdd(nameof(CoordSettings.TemporaryData), "true");
         _server = await CoordServer.StartAsync(_options, _disk, cancellationToken).ConfigureAwait(false);
         _options.Port = _server.EndPoint.Port;
         ConnectionString = _server.ConnectionString;

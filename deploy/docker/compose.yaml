@@ -22,6 +22,8 @@ x-silo: &silo
 x-settings: &settings
   Coord__Cluster: silo1,silo2,silo3
   Coord__EnsembleKeyFile: /key/ensemble.key
+  # Only this project's containers and this machine reach the ports. If you publish them further, name networks here.
+  Coord__AllowAnonymous: any
   Coord__AdminHosts: silo1,silo2,silo3
 
 services:

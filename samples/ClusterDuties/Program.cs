@@ -11,6 +11,7 @@
 // `./coord jobs` shows the job.
 using System.Globalization;
 using ClusterDuties;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -33,6 +34,12 @@ builder.UseOrleans(silo =>
         (cluster.DataDirectory, cluster.ClientPort) = (folder, clientPort);
         // So much of this process's memory may go to namespaces: ./coord namespace create orders --key cluster.key
         cluster.Settings["NamespaceMemoryBytes"] = $"{512 << 20}";
+        // On other machines, `coord` needs the key. Any setting can come from a variable such as Coord__AllowAnonymous.
+        cluster.Settings["AllowAnonymous"] = "none";
+        foreach (IConfigurationSection setting in builder.Configuration.GetSection("Coord").GetChildren())
+        {
+            cluster.Settings[setting.Key] = setting.Value;
+        }
     });
     silo.AddCoordSingleton<Counter>();
     silo.UseCoordLeaseProvider();

@@ -155,6 +155,15 @@ internal sealed partial class ZooCfg
     {
         // Session time-outs follow from it.
         _settings.TryAdd("TickTimeMs", ZooKeeperTickMs);
+        if (!PeerSecurity.IsLoopback($"{_settings["ClientAddress"]}"))
+        {
+            _settings["AllowAnonymous"] = "any";
+            Note(
+                null,
+                "AllowAnonymous is any, because ZooKeeper does not ask where clients without a login come from. To "
+                + "keep strangers out, name your clients' networks there, such as 10.0.0.0/8.");
+        }
+
         if (!_settings.ContainsKey("MaxClientConnections"))
         {
             Note(

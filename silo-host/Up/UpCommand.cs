@@ -50,6 +50,13 @@ internal static class UpCommand
         Description = "The members' key, which `coord key new FILE` creates (Coord:EnsembleKeyFile)",
     };
 
+    private static readonly Option<string?> Allow = new("--allow")
+    {
+        HelpName = "NETWORKS|any|none",
+        Description = "Where clients without a login may come from, besides this machine, such as 10.0.0.0/8 "
+            + "(Coord:AllowAnonymous)",
+    };
+
     private static readonly Option<bool> AcceptTailLoss = new("--accept-tail-loss")
     {
         Description = "Start even if the last batch of the log is damaged; this batch may have been acknowledged",
@@ -73,7 +80,7 @@ internal static class UpCommand
     {
         var up = new Command("up", "Run a silo until Ctrl-C")
         {
-            Port, Data, Address, Cluster, Join, Key, Set, Config, Host, Nodes, AcceptTailLoss,
+            Port, Data, Address, Cluster, Join, Key, Allow, Set, Config, Host, Nodes, AcceptTailLoss,
         };
         up.SetAction((parsed, cancelled) => Program.GuardAsync(() => RunAsync(parsed, cancelled)));
         return up;
@@ -153,6 +160,11 @@ internal static class UpCommand
             options.AddRange(["--key", key]);
         }
 
+        if (parsed.GetValue(Allow) is { } allowed)
+        {
+            options.AddRange(["--allow", allowed]);
+        }
+
         return [.. options];
     }
 
@@ -195,6 +207,11 @@ internal static class UpCommand
         if (parsed.GetValue(Key) is { } key)
         {
             yield return new("Coord:EnsembleKeyFile", NotEmpty(Key, key));
+        }
+
+        if (parsed.GetValue(Allow) is { } allowed)
+        {
+            yield return new("Coord:AllowAnonymous", NotEmpty(Allow, allowed));
         }
 
         if (parsed.GetValue(Host) is { } host)

@@ -38,16 +38,15 @@ public sealed class CoordServer : IAsyncDisposable
     internal RunningSilo Silo => _silo.Root;
 
     /// <summary>Starts a server and waits until it serves. A member waits for a quorum.</summary>
-    /// <param name="options">Its options; null for a server alone, in memory, on a free port of the loopback.</param>
+    /// <param name="options">Its options, with a data directory or <see cref="CoordServerOptions.InMemory"/>.</param>
     /// <param name="cancellationToken">Gives up and ends the server.</param>
     /// <exception cref="CoordServerException">It cannot start, because of a setting, its port or its data.</exception>
     public static Task<CoordServer> StartAsync(
-        CoordServerOptions? options = null, CancellationToken cancellationToken = default) =>
-        StartAsync(options ?? new(), disk: null, cancellationToken);
-
-    /// <inheritdoc cref="StartAsync(CoordServerOptions, CancellationToken)"/>
-    public static Task<CoordServer> StartAsync(CancellationToken cancellationToken) =>
-        StartAsync(null, cancellationToken);
+        CoordServerOptions options, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        return StartAsync(options, disk: null, cancellationToken);
+    }
 
     /// <summary>Ends the server. A leader names its successor first.</summary>
     public async ValueTask DisposeAsync()

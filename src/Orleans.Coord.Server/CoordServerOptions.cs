@@ -8,10 +8,12 @@ namespace Orleans.Coord.Server;
 public sealed class CoordServerOptions
 {
     /// <summary>
-    /// The folder of the log and the snapshots. One server owns it at a time. Null keeps everything in memory, until
-    /// the server ends.
+    /// The folder of the log and the snapshots. One server owns it at a time. Set this or <see cref="InMemory"/>.
     /// </summary>
     public string? DataDirectory { get; set; }
+
+    /// <summary>Whether the server keeps everything in memory, and loses it when it ends.</summary>
+    public bool InMemory { get; set; }
 
     /// <summary>The port for clients; 0 takes a free one.</summary>
     public int Port { get; set; }
@@ -62,6 +64,7 @@ public sealed class CoordServerOptions
         var copy = new CoordServerOptions
         {
             DataDirectory = DataDirectory,
+            InMemory = InMemory,
             Port = Port,
             Address = Address,
             ReplicaId = ReplicaId,
@@ -91,12 +94,18 @@ public sealed class CoordServerOptions
                 "A member of an ensemble uses the system's clock. Do not set TimeProvider, or start a single server.");
         }
 
+        if (InMemory == (Folder is not null))
+        {
+            throw new StartupException(InMemory
+                ? "CoordServerOptions has both a DataDirectory and InMemory. Remove one of them."
+                : "CoordServerOptions has no DataDirectory. Name a folder. If all znodes may be lost when the server "
+                    + "ends, set InMemory instead.");
+        }
+
         return SiloDescription.Of(
             settings, new SiloEnvironment { IsEmbedded = true, HasClientAddress = true, Time = TimeProvider },
-            Folder is null ? InMemory(disk ?? new MemoryDisk()) : null, way: Ways.CoordServer);
+            InMemory ? new ReplicaStorage(disk ?? new MemoryDisk(), "/coord") : null, way: Ways.CoordServer);
     }
-
-    internal static ReplicaStorage InMemory(MemoryDisk disk) => new(disk, "/coord");
 
     /// <summary>The same options as checked settings.</summary>
     /// <exception cref="StartupException">A value cannot be used.</exception>

@@ -14,6 +14,11 @@ public sealed class CoordSiloOptions
     public string? GrainStorage { get; set; }
 
     /// <summary>
+    /// For development: whether that provider may be Orleans' memory storage, which loses the tree when a silo stops.
+    /// </summary>
+    public bool InMemory { get; set; }
+
+    /// <summary>
     /// The port for ZooKeeper clients. 0 takes a free one. Null means none: the tree is there for grains only.
     /// </summary>
     public int? ClientPort { get; set; }
@@ -48,6 +53,7 @@ public sealed class CoordSiloOptions
             new("ClientPort", CoordServerOptions.Text(ClientPort ?? 0)),
             new("ClientAddress", ClientAddress),
             new("TickTimeMs", CoordServerOptions.Text(TickTime.TotalMilliseconds)),
+            new("TemporaryData", InMemory ? "true" : "false"),
             .. Settings,
             new("Storage", "GrainStorage"),
         ]);

@@ -46,15 +46,18 @@ public sealed class WrongStoreTests
     }
 
     [Fact]
-    public async Task An_unknown_name_fails_the_start_and_memory_gets_a_warning()
+    public async Task An_unknown_name_fails_the_start_and_memory_is_asked_for_by_name()
     {
         await using var cluster = new StoreCluster(_store) { Coord = static coord => coord.GrainStorage = "memory" };
         Exception refusal = await Assert.ThrowsAsync<CoordServerException>(cluster.StartAsync);
         Assert.Contains("no grain storage of that name", refusal.Message);
 
         cluster.Silo = static silo => silo.AddMemoryGrainStorage("memory");
+        refusal = await Assert.ThrowsAsync<CoordServerException>(cluster.StartAsync);
+        Assert.Contains("set CoordSiloOptions.InMemory", refusal.Message);
+
+        cluster.Coord = static coord => (coord.GrainStorage, coord.InMemory) = ("memory", true);
         await StoreClusterTests.NextTokenAsync(await cluster.StartAsync());
-        await Eventually.TrueAsync(() => cluster.Log.Has(1446, "development"), "the log has the warning");
     }
 
     [Theory]

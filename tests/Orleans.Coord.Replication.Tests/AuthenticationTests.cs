@@ -109,6 +109,43 @@ public sealed class AuthenticationTests
         Assert.Equal(0, client.Unreleased);
     }
 
+    [Theory]
+    [InlineData(null, false)]
+    [InlineData("made:up", false)]
+    [InlineData("super:secret", true)]
+    public void A_stranger_is_served_only_with_a_real_login(string? digest, bool isServed)
+    {
+        TestSilo silo = SiloWith(_users with { SuperDigest = Tree.CallerIdentities.DigestId("super:secret") });
+        TestClient client = Stranger();
+        if (digest is not null)
+        {
+            client.AddAuth("digest", digest);
+            client.Send();
+            Assert.Equal(CoordErrorCode.Ok, client.Next().Code);
+        }
+
+        Assert.Equal(isServed ? CoordErrorCode.Ok : CoordErrorCode.SessionClosedRequireSaslAuth, Get(client, "/"));
+        Login(client = Stranger(), "bob", "pw");
+        Assert.Equal(CoordErrorCode.Ok, Get(client, "/"));
+        Assert.Equal(CoordErrorCode.Ok, Get(Stranger(("x509", "CN=app")), "/"));
+
+        TestClient Stranger(params (string, string)[] proved)
+        {
+            TestClient one = new TestClient(silo) { TransportIdentities = [.. proved, Authenticator.Stranger] }.Hello();
+            Assert.True(one.Welcomed());
+            return one;
+        }
+    }
+
+    [Fact]
+    public void The_applications_own_sessions_need_no_required_scheme()
+    {
+        TestSilo silo = SiloWith(_users with { RequiredSchemes = ["sasl"] });
+        TestClient own = new TestClient(silo) { RemoteEndPoint = new(System.Net.IPAddress.None, 0) }.Hello();
+        Assert.True(own.Welcomed());
+        Assert.Equal(CoordErrorCode.Ok, Get(own, "/"));
+    }
+
     [Fact]
     public void One_of_the_required_schemes_is_enough()
     {

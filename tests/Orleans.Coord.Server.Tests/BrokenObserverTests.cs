@@ -16,7 +16,7 @@ public sealed class BrokenObserverTests
     {
         using var log = new BrokenLog(hangs);
         await using CoordServer server =
-            await Task.Run(() => CoordServer.StartAsync(new CoordServerOptions { LoggerFactory = log })).Soon();
+            await Task.Run(() => CoordServer.StartAsync(new() { InMemory = true, LoggerFactory = log })).Soon();
         await WriteUntilAsync(server, () => log.Calls > 0);
         log.Dispose();
     }
@@ -35,7 +35,7 @@ public sealed class BrokenObserverTests
         };
         listener.SetMeasurementEventCallback<double>((_, _, _, _) => Fail(ref calls));
         listener.Start();
-        await using CoordServer server = await CoordServer.StartAsync();
+        await using CoordServer server = await CoordServer.StartAsync(new() { InMemory = true });
         await WriteUntilAsync(server, () => calls > 10);
     }
 
@@ -50,7 +50,7 @@ public sealed class BrokenObserverTests
                 span.Kind == ActivityKind.Server ? Fail(ref calls) : ActivitySamplingResult.AllDataAndRecorded,
         };
         ActivitySource.AddActivityListener(listener);
-        await using CoordServer server = await CoordServer.StartAsync();
+        await using CoordServer server = await CoordServer.StartAsync(new() { InMemory = true });
         await WriteUntilAsync(server, () => calls > 10);
     }
 

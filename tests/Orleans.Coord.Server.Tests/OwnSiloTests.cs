@@ -51,7 +51,7 @@ public sealed class OwnSiloTests : IDisposable
         await using InProcessTestCluster cluster = await KeptClustering.StartAsync(_folder.FullName, 1, log: siloLog);
         IPEndPoint silo = (await cluster.Silos[0].ServiceProvider.GetRequiredService<CoordSilo>().Serving)!;
         await using CoordServer server =
-            await CoordServer.StartAsync(new CoordServerOptions { LoggerFactory = serverLog });
+            await CoordServer.StartAsync(new CoordServerOptions { InMemory = true, LoggerFactory = serverLog });
         await Task.WhenAll(PesterAsync(silo, siloLog), PesterAsync(server.EndPoint, serverLog));
 
         static Task PesterAsync(IPEndPoint port, TestLog log) => Eventually.TrueAsync(
@@ -115,7 +115,7 @@ public sealed class OwnSiloTests : IDisposable
     [Fact]
     public async Task A_server_refuses_the_orleans_host()
     {
-        var options = new CoordServerOptions { Settings = { ["Host"] = "orleans" } };
+        var options = new CoordServerOptions { InMemory = true, Settings = { ["Host"] = "orleans" } };
         Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => CoordServer.StartAsync(options));
         Assert.Contains("Coord:Host has no effect with `CoordServer`", refusal.Message, StringComparison.Ordinal);
     }
@@ -224,7 +224,8 @@ public sealed class OwnSiloTests : IDisposable
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         Exception ofSilo = Assert.Throws<CoordServerException>(() =>
         {
-            builder.UseOrleans(silo => silo.UseCoordCluster("a.example,b.example,c.example", "ensemble.key", "data"));
+            builder.UseOrleans(silo => silo
+                .UseCoordCluster("a.example,b.example,c.example", "ensemble.key", "/var/lib/shop/coord"));
         });
         builder = Host.CreateEmptyApplicationBuilder(new());
         Exception ofClient = Assert.Throws<CoordServerException>(() =>

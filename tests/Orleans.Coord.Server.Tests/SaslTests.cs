@@ -37,6 +37,15 @@ public sealed class SaslTests
         await Assert.ThrowsAsync<ArgumentException>(() => client.AddAuthAsync(CoordAuth.Sasl("ann", "pw")));
     }
 
+    [Fact]
+    public async Task A_client_without_a_required_login_learns_that_when_it_connects()
+    {
+        await using CoordTestServer server = await StartAsync("sasl");
+        CoordException refused = await Assert.ThrowsAsync<CoordException>(() => server.ConnectAsync());
+        Assert.Equal(CoordErrorCode.SessionClosedRequireSaslAuth, refused.Code);
+        Assert.Contains("AllowAnonymous", refused.Message, StringComparison.Ordinal);
+    }
+
     private static Task<CoordTestServer> StartAsync(string? required) => CoordTestServer.StartAsync(options =>
     {
         options.Settings["Sasl:Users:jörg"] = "käse \"und\" \\ brot";

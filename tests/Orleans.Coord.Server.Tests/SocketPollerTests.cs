@@ -148,7 +148,7 @@ public sealed class SocketPollerTests : IRoundObserver, IDisposable
     [InlineData(true)]
     public async Task A_polling_thread_runs_no_turn_during_a_round_or_after_a_full_one(bool isFull)
     {
-        await using CoordServer server = await CoordServer.StartAsync();
+        await using CoordServer server = await CoordServer.StartAsync(new() { InMemory = true });
         ReplicaPump pump = server.Silo.Replica.Pump;
         for (int round = 0; round < 20; round++)
         {

@@ -12,7 +12,7 @@ public sealed class TestServerTests
     [Fact]
     public async Task A_server_in_memory_takes_clients_at_once()
     {
-        await using CoordServer server = await CoordServer.StartAsync();
+        await using CoordServer server = await CoordServer.StartAsync(new() { InMemory = true });
         await using CoordClient client = await PatientClient.ConnectAsync(server.ConnectionString);
         await client.CreateAsync("/a", Data);
         Assert.Equal(Data, (await client.GetAsync("/a")).Data.ToArray());
@@ -23,7 +23,7 @@ public sealed class TestServerTests
     public async Task Operators_get_lists_of_all_sessions_and_watches_however_many_there_are()
     {
         const int Many = 5_000;
-        var options = new CoordServerOptions { Settings = { ["FourLetterWords"] = "*" } };
+        var options = new CoordServerOptions { InMemory = true, Settings = { ["FourLetterWords"] = "*" } };
         await using CoordServer server = await CoordServer.StartAsync(options);
         await using CoordClient few = await PatientClient.ConnectAsync(server.ConnectionString);
         await using CoordClient many = await PatientClient.ConnectAsync(server.ConnectionString);
@@ -201,13 +201,23 @@ public sealed class TestServerTests
         CoordServerException refused =
             await Assert.ThrowsAsync<CoordServerException>(() => CoordServer.StartAsync(misspelt));
         Assert.Contains("TickTimeMsec", refused.Message, StringComparison.Ordinal);
-        await using CoordServer first = await CoordServer.StartAsync();
-        var taken = new CoordServerOptions { Port = first.EndPoint.Port };
+        await using CoordServer first = await CoordServer.StartAsync(new() { InMemory = true });
+        var taken = new CoordServerOptions { InMemory = true, Port = first.EndPoint.Port };
         await Assert.ThrowsAsync<CoordServerException>(() => CoordServer.StartAsync(taken));
         var member = new CoordServerOptions { Members = "1=127.0.0.1:1", TimeProvider = new FakeTimeProvider() };
         await Assert.ThrowsAsync<CoordServerException>(() => CoordServer.StartAsync(member));
         var voters = new CoordServerOptions { Settings = { ["Voters"] = "1,2,3" } };
         await Assert.ThrowsAsync<CoordServerException>(() => CoordServer.StartAsync(voters));
+    }
+
+    [Theory]
+    [InlineData(null, false, "has no DataDirectory")]
+    [InlineData("folder", true, "both a DataDirectory and InMemory")]
+    public async Task Memory_is_asked_for_by_name(string? folder, bool inMemory, string said)
+    {
+        var options = new CoordServerOptions { DataDirectory = folder, InMemory = inMemory };
+        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => CoordServer.StartAsync(options));
+        Assert.Contains(said, refusal.Message, StringComparison.Ordinal);
     }
 
     private static async Task<string> AskAsync(CoordServer server, string word)

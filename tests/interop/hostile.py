@@ -900,9 +900,12 @@ def test_many_cores():
         return f"{heap_mib()} MiB"
 
 
+ON_ALL_ADDRESSES = ["Coord:ClientAddress=*", "Coord:AllowAnonymous=none", "Coord:TemporaryData=true"]
+
+
 def test_words_for_strangers():
     """a silo on all addresses tells anonymous clients no more than ZooKeeper does"""
-    with servers.Server("coord", ["Coord:ClientAddress=*"]) as server:
+    with servers.Server("coord", ON_ALL_ADDRESSES) as server:
         assert "Mode: standalone" in servers.four_letter_word(server.port, "srvr")
         _check_words_are_refused(server)
 
@@ -911,7 +914,7 @@ def test_words_for_strangers():
 def test_words_for_strangers_in_groups():
     """three members and three silos on all addresses tell anonymous clients no more than ZooKeeper does"""
     for make in (servers.ensemble, servers.silos):
-        with Group("three", make(3, ["Coord:ClientAddress=*"]), long=False).running() as group:
+        with Group("three", make(3, ON_ALL_ADDRESSES), long=False).running() as group:
             group.neighbour.end()
             for member in group.members:
                 _check_words_are_refused(member)

@@ -106,6 +106,21 @@ def test_replacement_values():
     assert "ReplaceLostMember" not in render("host: standalone", "statefulset")
 
 
+def test_anonymous_values():
+    """chart values: clients need no login only behind the network policy, or if a setting says so"""
+    assert "Coord__AllowAnonymous, value: any" in render("{}", "statefulset")
+    assert "AllowAnonymous" not in render("clientCertificates: {secret: theirs}", "statefulset")
+    no_policy = "networkPolicy: {enabled: false}\n"
+    pods = render(no_policy + "settings: {AllowAnonymous: 10.0.0.0/8}", "statefulset")
+    assert pods.count("AllowAnonymous") == 1 and '"Coord__AllowAnonymous", value: "10.0.0.0/8"' in pods, pods
+    try:
+        said = render(no_policy, "statefulset")
+    except AssertionError as refusal:
+        assert "settings.AllowAnonymous" in str(refusal), refusal
+    else:
+        raise AssertionError(f"every pod may connect: {said}")
+
+
 def test_namespace_port_values():
     """chart values: a range of ports for namespaces is in the Service and in the network policy"""
     assert "namespace-" not in render("{}", "services") and "endPort" not in render("namespacePorts: null", "network")
@@ -201,6 +216,8 @@ def check_chart(made, *settings, loses_volume=False):
     """Installs the chart, and changes all that runs while an application writes."""
     made.fresh_disks()
     words = ["coord", CHART, "--set", "clientCertificates.secret=coord-certificates", *settings]
+    # The nodes' files are in memory.
+    words += ["--set", "settings.TemporaryData=true"]
     made.helm("install", *words, "--set", "image.tag=first")
     rolled_out(made)
     places = made.kubectl("get", "pods", "--output=jsonpath={.items[*].spec.nodeName}").split()
@@ -240,7 +257,9 @@ def test_kustomize(made):
     with tempfile.TemporaryDirectory() as folder:
         base = os.path.relpath(servers.REPOSITORY / "deploy/kubernetes/cluster", os.path.realpath(folder))
         (Path(folder) / "kustomization.yaml").write_text(
-            f"resources: [{base}]\nimages: [{{name: coord, newName: docker.io/library/coord, newTag: first}}]\n")
+            f"resources: [{base}]\nimages: [{{name: coord, newName: docker.io/library/coord, newTag: first}}]\n"
+            "patches: [{target: {kind: StatefulSet}, patch: '[{op: add, path: /spec/template/spec/containers/0/env/-, "
+            "value: {name: Coord__TemporaryData, value: \"true\"}}]'}]\n")
         made.kubectl("apply", "--kustomize", folder)
         rolled_out(made)
         made.kubectl("delete", "--kustomize", folder)

@@ -23,7 +23,9 @@ MEMBERS = ("web-0", "web-1", "web-2")
 
 
 def manifest(sample):
-    return (servers.REPOSITORY / "samples" / sample / "kubernetes.yaml").read_text()
+    text = (servers.REPOSITORY / "samples" / sample / "kubernetes.yaml").read_text()
+    # The nodes' files are in memory.
+    return text.replace("  Cluster__Members:", '  Cluster__Settings__TemporaryData: "true"\n  Cluster__Members:')
 
 
 def pods(made, selector):

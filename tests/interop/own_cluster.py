@@ -71,6 +71,8 @@ class Machine:
         self.name, self.address = f"{NAMES[number - 1]}.example", f"10.8.0.{number}"
         self.data, self.log = folder / self.name, folder / f"{self.name}.log"
         self.process, self._command, self._port = None, None, f"to{number}"
+        # The tests' clients have no login, and /tmp may be in memory.
+        self.environment = {"Coord__AllowAnonymous": "10.8.0.0/24", "Coord__TemporaryData": "true"}
         self._holder = subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec sleep infinity"],
                                         stdout=subprocess.PIPE)
         self._holder.stdout.readline()
@@ -85,12 +87,19 @@ class Machine:
         self._command = command or self._command
         with open(self.log, "w") as log:
             self.process = subprocess.Popen([*self._inside, "dotnet", *map(str, self._command)], cwd=self.log.parent,
-                                            stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT)
+                                            stdin=subprocess.DEVNULL, stdout=log, stderr=subprocess.STDOUT,
+                                            env={**os.environ, **self.environment})
         return self
 
     def up(self, *options, **settings):
         sets = [word for name, value in settings.items() for word in ("--set", f"Coord:{name}={value}")]
         return self.start(PROGRAM, "up", "--data", self.data, *options, *sets)
+
+    def coord(self, *words):
+        """What a command of `coord` prints on this machine, whether it works or not."""
+        return subprocess.run([*self._inside, "dotnet", PROGRAM, *map(str, words), "--timeout=60s"], text=True,
+                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                              timeout=DEADLINE).stdout
 
     @property
     def runs(self):

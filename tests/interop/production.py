@@ -93,6 +93,9 @@ def settings(machine, members, **more):
     told = json.loads(re.search("```json\n(.*?)```", page, re.DOTALL)[1].replace("a.example", machine.name))
     told["Coord"].update(Cluster=",".join(f"{number}={member.name}" for number, member in members.items()), **more)
     told["Coord"]["Backup"] = {"To": BACKUP, "IntervalMs": 500}
+    # The machines' files are in memory, and further machines come later.
+    told["Coord"]["TemporaryData"] = True
+    told["Coord"]["PeerTls"]["Names"] = "*.example"
     machine.write(SETTINGS, json.dumps(told))
 
 

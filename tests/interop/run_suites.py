@@ -123,6 +123,7 @@ SUITES = {
     "kazoo-namespace": ("kazoo_suite.py", "cluster", 30, "--namespace"),
     "lockouts": ("lockouts.py", "cluster", 40),
     "founding": ("founding.py", "cluster", 20),
+    "strangers": ("strangers.py", "cluster", 10),
     "replacing": ("replacing.py", "cluster", 90),
     "many-namespaces": ("many_namespaces.py", "cluster", 20),
     "tenants": ("tenants.py", "cluster", 20),
@@ -159,7 +160,7 @@ LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "
              "namespace-health", "tenants", "tenants-applications", "namespaces-applications",
              "namespace-health-application", "tenant-churn",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
-             "lockouts", "liveness", "many-namespaces", "replacing"}
+             "lockouts", "liveness", "many-namespaces", "replacing", "strangers"}
 LONG_ONLY |= TRIALS | {"power-cut", "application-backup", "kubernetes-applications", "stateful-web", "moving-in"}
 # What `--long` adds.
 LONGER = {
@@ -205,6 +206,7 @@ NEEDS = {
     "liveness.py": ("iproute2", "nftables"),
     "lockouts.py": ("iproute2", "nftables"),
     "many_namespaces.py": ("iproute2",),
+    "strangers.py": ("iproute2", "postgresql"),
     "namespace_operations.py": (*KAZOO, "prometheus", "chromium"),
     "kazoo_suite.py": ("python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph"),
     "secured.py": ("zookeeper", "python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph", "krb5-kdc",

@@ -115,7 +115,7 @@ def repacked(package, folder, version):
     run("dpkg-deb", "-R", package, folder / "root")
     control = folder / "root/DEBIAN/control"
     control.write_text(re.sub("^Version: .*", f"Version: {version}", control.read_text(), flags=re.MULTILINE))
-    shipped = folder / "root/etc/orleans-coord/appsettings.json"
+    shipped = folder / "root/usr/share/orleans-coord/appsettings.json"
     shipped.write_text(shipped.read_text().replace("2000", "3000"))
     run("dpkg-deb", "-Znone", "--root-owner-group", "-b", folder / "root", folder / "later.deb")
     return folder / "later.deb"
@@ -136,13 +136,14 @@ def test_debian_package(folder):
         for word in "up init-db settings key import export recover backup member status cert".split():
             run("coord", word, "--help")
         settings = json.loads(SETTINGS.read_text())
+        assert settings["Coord"]["AllowAnonymous"] == "none"
         port = settings["Coord"]["ClientPort"] = servers.free_port()
         SETTINGS.write_text(json.dumps(settings))
         command = re.search("^ExecStart=(.*)$", UNIT.read_text(), re.MULTILINE)[1].split()
         server = ["--servers", f"{servers.HOST}:{port}"]
         with confined(command, "coord", DATA, folder / "log"):
             run("coord", "create", "/kept", "over upgrades", *server)
-        run("dpkg", "--force-confold", "-i", repacked(package, folder, "99.0"))
+        run("dpkg", "-i", repacked(package, folder, "99.0"))
         assert json.loads(SETTINGS.read_text()) == settings, "the operator's settings are lost"
         with confined(command, "coord", DATA, folder / "log"):
             assert "over upgrades" in run("coord", "get", "/kept", *server)

@@ -70,7 +70,8 @@ class Host:
     def launch(self, *command):
         """Starts the host's silo, and does not wait for it."""
         with open(self.log, "a") as log:
-            self.silo = subprocess.Popen(self._command(command), stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+            self.silo = subprocess.Popen(self._command(command), stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                                         env={**os.environ, "Coord__TemporaryData": "true"})
 
     def said(self):
         return self.log.read_text() if self.log.exists() else ""
@@ -127,7 +128,7 @@ class Site:
 
     def up(self, host, *options, key=True):
         """Starts a member with the line of the README."""
-        host.up("--cluster", "a,b,c", *(["--key", self.key] if key else []), *options,
+        host.up("--cluster", "a,b,c", *(["--key", self.key] if key else []), "--allow", "any", *options,
                 f"--set=Coord:AdminPort={ADMIN_PORT}", f"--set={servers.PATIENT_ELECTIONS}")
 
     def start(self, options_of=lambda host: [], key=True):

@@ -299,10 +299,10 @@ def test_dropped_ipv6(site):
     assert "unreachable" not in site.coord("member", "list")
     make_shop(site)
     a = site.hosts[0]
-    site.desk.coord("snapshot", "save", "saved", "--admin", f"a:{sites.ADMIN_PORT}", "--token-file",
+    site.desk.coord("snapshot", "save", "saved", "--admin", f"http://a:{sites.ADMIN_PORT}", "--token-file",
                     a.data / "admin-token")
     site.desk.coord("import", "--from", "a:2181", "--data", "copy")
-    site.desk.up("--join", "a", "--key", site.key, f"--set=Coord:AdminPort={sites.ADMIN_PORT}",
+    site.desk.up("--join", "a", "--key", site.key, "--allow", "any", f"--set=Coord:AdminPort={sites.ADMIN_PORT}",
                  f"--set={servers.PATIENT_ELECTIONS}")
     site.wait(lambda: site.desk.has("coord_orleans_joined 1"), "a further silo joins")
 
@@ -371,7 +371,7 @@ def test_user_without_a_home(site):
     site.folder.chmod(0o755)
     site.key.chmod(0o640)
     a.folder.chmod(0o770)
-    a.up("--cluster", "a", "--key", site.key, f"--set=Coord:AdminPort={sites.ADMIN_PORT}",
+    a.up("--cluster", "a", "--key", site.key, "--allow", "any", f"--set=Coord:AdminPort={sites.ADMIN_PORT}",
          before=["env", "--unset=HOME", "setpriv", "--reuid=1000650000", "--regid=0", "--clear-groups"])
     site.wait(lambda: a.has("coord_orleans_joined 1"), "the silo is in Orleans")
     site.desk.coord("create", "/served", "--servers", "a")
@@ -401,7 +401,7 @@ def test_own_entry_is_a_wildcard(site):
         # It knows one of the others by name, and one by address.
         names = ["0.0.0.0", site.hosts[host.number % 3].name, site.hosts[(host.number + 1) % 3].address]
         members = ",".join(f"{(host.number + turn - 1) % 3 + 1}={name}:2888;2181" for turn, name in enumerate(names))
-        host.up("--address", "*", "--key", site.key, f"--set=Coord:ReplicaId={host.number}",
+        host.up("--address", "*", "--key", site.key, "--allow", "any", f"--set=Coord:ReplicaId={host.number}",
                 f"--set=Coord:Members={members},", f"--set={servers.PATIENT_ELECTIONS}")
     wanted = [rf"server\.{host.number}=({host.name}|{host.address}):2888:\d+:participant;({host.name}|{host.address}):"
               "2181" for host in site.hosts]

@@ -8,6 +8,10 @@ namespace Orleans.Coord.Client;
 /// </content>
 internal sealed partial class Session
 {
+    private const string LoginRequired =
+        "The server requires a login from this machine. Add SASL credentials or a certificate to the client's options, "
+        + "or add this machine's network to the servers' setting AllowAnonymous";
+
     private volatile Welcome? _welcome;
     private int _extensions;
     private volatile DnsEndPoint? _server;
@@ -226,7 +230,7 @@ internal sealed partial class Session
         _dialer.NoteSuccess();
         var armed = new ArmedWatches();
         var connection = new Connection(
-            transport, this, Preamble(armed), _repeats.TakeAll(), armed, welcome.AskedAtMs);
+            transport, this, Preamble(armed, isFirst), _repeats.TakeAll(), armed, welcome.AskedAtMs);
         _connection = connection;
         Log.Connected(_log, _dialer.NameOf(server), SessionId, _timeoutMs);
         if (isFirst)
@@ -248,7 +252,7 @@ internal sealed partial class Session
     /// <summary>
     /// Credentials first, because a server may require them; then the search for extensions, then watches.
     /// </summary>
-    private Queue<Request> Preamble(ArmedWatches armed)
+    private Queue<Request> Preamble(ArmedWatches armed, bool isFirst)
     {
         var preamble = new Queue<Request>();
         foreach (CoordAuth auth in Credentials.Plain)
@@ -262,7 +266,18 @@ internal sealed partial class Session
 
         preamble.Enqueue(new Request<DiscoveryOperation, Discovery>(default)
         {
-            Answered = (_, discovery) => Discovered(discovery),
+            Answered = (code, discovery) =>
+            {
+                if (code != CoordErrorCode.SessionClosedRequireSaslAuth)
+                {
+                    Discovered(discovery);
+                }
+                else if (isFirst)
+                {
+                    // Later, the session may hold locks, and another server may still serve it.
+                    End(new(SessionState.Closed, LoginRequired, (path, _, why) => new CoordException(code, path, why)));
+                }
+            },
         });
         foreach (WatchPaths portion in Watches.Snapshot())
         {

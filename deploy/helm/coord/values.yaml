@@ -68,6 +68,8 @@ podAnnotations: {}
 # Only ZooKeeper clients need them. .NET, grains and `coord` name a namespace on port 2181.
 namespacePorts: {}
 
+# Clients that the policy lets in need no login, so your cluster's network must enforce policies. Otherwise turn this
+# off, and choose `clientCertificates`, or `AllowAnonymous` or `RequireAuth` in `settings`.
 networkPolicy:
   enabled: true
   # Namespaces with these labels can connect to the port for clients, and to the port with the metrics.

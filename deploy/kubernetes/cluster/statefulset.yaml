@@ -57,6 +57,8 @@ spec:
                 fieldRef: {fieldPath: status.podIP}
             - {name: Coord__SiloPort, value: "11111"}
             - {name: Coord__GrainClientPort, value: "30000"}
+            # network.yaml decides who reaches the port for clients.
+            - {name: Coord__AllowAnonymous, value: any}
             - {name: Coord__AdminHosts, value: "*"}
             - {name: Coord__PeerTls__CertificateFile, value: /certificates/tls.crt}
             - {name: Coord__PeerTls__KeyFile, value: /certificates/tls.key}

@@ -31,9 +31,10 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
             // Frees the accept loop, whatever the client's first bytes are.
             await Task.Yield();
             socket.NoDelay = true;
-            using ClientWire? wire = await OpenWireAsync(connection, client, tls, admission, stopping);
+            using NetworkWire? wire = await OpenWireAsync(connection, client, tls, admission, stopping);
             if (wire is not null)
             {
+                wire.IsStranger = IsStranger(client.Address);
                 await RunAsync(wire, client, admission, stopping);
             }
         }
@@ -81,6 +82,9 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
 
     private static IPEndPoint WithoutMapping(IPEndPoint client) =>
         client.Address.IsIPv4MappedToIPv6 ? new(client.Address.MapToIPv4(), client.Port) : client;
+
+    private bool IsStranger(IPAddress client) => !IPAddress.IsLoopback(client)
+        && !gateway.Options.AnonymousNetworks.Any(network => network.Contains(client));
 
     private async Task RunAsync(ClientWire wire, IPEndPoint client, Admission admission, CancellationToken stopping)
     {
@@ -135,7 +139,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
         }
     }
 
-    private async Task<ClientWire?> OpenWireAsync(
+    private async Task<NetworkWire?> OpenWireAsync(
         NetworkStream connection, IPEndPoint client, bool tls, Admission admission, CancellationToken stopping)
     {
         bool takesTls = tls || gateway.Tls is { OnPlainPort: true };

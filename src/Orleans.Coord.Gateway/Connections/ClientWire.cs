@@ -58,8 +58,18 @@ internal abstract class NetworkWire(NetworkStream connection) : ClientWire
     /// <summary>The client's connection.</summary>
     public Socket Socket => connection.Socket;
 
+    /// <summary>Whether the client comes from an address whose clients need a login.</summary>
+    public bool IsStranger { get; set; }
+
+    /// <inheritdoc/>
+    public sealed override IReadOnlyList<(string Scheme, string Id)> Identities =>
+        IsStranger ? [.. Proved, Replication.Authenticator.Stranger] : Proved;
+
     /// <inheritdoc/>
     public override long Delivered => KernelQueue.Delivered(Socket);
+
+    /// <summary>What TLS has proved about the client.</summary>
+    protected virtual IReadOnlyList<(string Scheme, string Id)> Proved => [];
 
     /// <summary>The same connection, for reads and writes that may wait.</summary>
     protected NetworkStream Connection => connection;

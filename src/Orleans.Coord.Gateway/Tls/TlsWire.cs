@@ -14,7 +14,7 @@ internal sealed class TlsWire(
     public SslStream Stream => stream;
 
     /// <inheritdoc/>
-    public override IReadOnlyList<(string Scheme, string Id)> Identities => identities;
+    protected override IReadOnlyList<(string Scheme, string Id)> Proved => identities;
 
     /// <inheritdoc/>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]

@@ -12,6 +12,12 @@ internal sealed class Authenticator
     // The scheme of those who hold the members' key. Only the transport can prove it.
     private const string EnsembleScheme = "ensemble";
 
+    /// <summary>
+    /// Marks a connection that needs a login because of where it comes from. The silo that has accepted the socket adds
+    /// it to the transport's identities, so the mark also reaches a replica to which that silo carries the connection.
+    /// </summary>
+    public static readonly (string Scheme, string Id) Stranger = ("ip", "stranger");
+
     private static readonly string[] _builtIn =
         ["world", "auth", "digest", "ip", "sasl", "x509", "super", "provider", EnsembleScheme];
 
@@ -61,7 +67,7 @@ internal sealed class Authenticator
     public CallerIdentities IdentitiesOf(IClientConnection connection)
     {
         var identities = new CallerIdentities(connection.RemoteEndPoint.Address.ToString(), _schemes);
-        foreach ((string scheme, string id) in connection.TransportIdentities)
+        foreach ((string scheme, string id) in connection.TransportIdentities.Where(static one => one != Stranger))
         {
             Add(identities, scheme, id);
             if (scheme == "x509" && CertificateNames.Shorten(id, _options.CertificateAttributes) is { } shortened)
@@ -73,12 +79,29 @@ internal sealed class Authenticator
         return identities;
     }
 
-    /// <summary>Whether to refuse a request because its connection has not shown who it is.</summary>
-    public bool Refuses(ClientSession session, OpCode op) =>
-        _options.RequiredSchemes.Count > 0
-        && op is not (OpCode.Auth or OpCode.Sasl)
-        && !session.Identities.Schemes.Any(_options.RequiredSchemes.Contains)
-        && !session.Identities.Schemes.Contains(EnsembleScheme);
+    /// <summary>Why a request is refused because its client has not shown who it is; null if it is not.</summary>
+    public string? Refuses(ClientSession session, OpCode op)
+    {
+        if (op is OpCode.Auth or OpCode.Sasl)
+        {
+            return null;
+        }
+
+        // Any password gives some digest, so only a super user's counts.
+        if (session.IsStranger && session.Identities.Schemes.All(static scheme => scheme is "ip" or "digest"))
+        {
+            return "it has no login, and Coord:AllowAnonymous does not name its network. If it is your client, add "
+                + "its network there, or give it a login";
+        }
+
+        session.IsStranger = false;
+        // A session without a port is the application's own, or an Orleans client's. Orleans has let it in.
+        return _options.RequiredSchemes.Count > 0 && session.Connection.RemoteEndPoint.Port != 0
+            && !session.Identities.Schemes.Any(_options.RequiredSchemes.Contains)
+            && !session.Identities.Schemes.Contains(EnsembleScheme)
+                ? "it did not authenticate with a required scheme"
+                : null;
+    }
 
     /// <summary>Judges an <c>auth</c> request's body.</summary>
     /// <param name="session">The session that sent it.</param>

@@ -199,7 +199,7 @@ internal sealed class RequestServer(
         if (bytes.Length != Start + WireFrames.RequestHeaderBytes
             || BinaryPrimitives.ReadInt32BigEndian(bytes) != WireFrames.RequestHeaderBytes
             || (OpCode)BinaryPrimitives.ReadInt32BigEndian(bytes[^sizeof(int)..]) != OpCode.Ping
-            || authenticator.Refuses(session, OpCode.Ping) || session.Connection.IsOutputFull)
+            || authenticator.Refuses(session, OpCode.Ping) is not null || session.Connection.IsOutputFull)
         {
             return false;
         }
@@ -375,13 +375,13 @@ internal sealed class RequestServer(
     private Wait Serve(ClientSession session, PendingRequest request)
     {
         ReadOnlySpan<byte> body = request.Body.Span;
-        if (authenticator.Refuses(session, request.Op))
+        if (authenticator.Refuses(session, request.Op) is { } reason)
         {
             // Nothing of this session can be pending, because nothing was let through.
             const CoordErrorCode Code = CoordErrorCode.SessionClosedRequireSaslAuth;
             AnsweredRequest.Tell(options.Witness, session, request, body, Code);
             WireFrames.Reply(session.Connection.Output, request.Xid, 0, Code);
-            table.Close(session, "it did not authenticate with a required scheme");
+            table.Close(session, reason, ClosingKind.Mismatch);
             return Wait.None;
         }
 

@@ -32,6 +32,9 @@ internal sealed class ClientSession(IClientConnection connection, ConnectRequest
     /// <summary>The caller's proven identities. They go with each write.</summary>
     public CallerIdentities Identities { get; } = identities;
 
+    /// <summary>Whether the client still needs a login, because of where it comes from.</summary>
+    public bool IsStranger { get; set; } = connection.TransportIdentities.Contains(Authenticator.Stranger);
+
     /// <inheritdoc cref="IClientConnection.Origin"/>
     public object Origin => Connection.Origin;
 

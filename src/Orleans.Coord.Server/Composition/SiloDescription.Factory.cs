@@ -55,6 +55,12 @@ internal sealed partial record SiloDescription
             Database = database,
             GrainClientAddress = ListenAddress.ForSilos(settings),
         };
+        AnonymousClients.RequireChoice(description.Settings, environment.IsEmbedded);
+        if (description.Storage is { Disk: NativeDisk })
+        {
+            LastingFolder.Require(description.Settings, environment.IsEmbedded);
+        }
+
         return way == Ways.ProgramWithStore ? description.WithPortForKeylessClients() : description;
     }
 

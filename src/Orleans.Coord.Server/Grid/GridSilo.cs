@@ -134,7 +134,7 @@ internal sealed class GridSilo(
         await Task.WhenAny(replica.Pump.Serving, Task.Delay(_rootStart, stop));
         (replica.Namespaces, replica.NamespaceFigures) = (Admin, Admin.Figures);
         replica.Pump.AfterTurn = _pace.AfterTurn;
-        var root = new RootTree(replica, settings);
+        var root = new RootTree(replica);
         var planner = new PlannerLoop(
             settings, root, services.GetRequiredService<IGrainFactory>(), services.GetRequiredService<ReplicaSilos>(),
             _logger);

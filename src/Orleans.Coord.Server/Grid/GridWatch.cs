@@ -39,7 +39,7 @@ internal sealed class GridWatch
     /// <param name="settings">Checked settings.</param>
     public GridWatch(ReplicaHost host, CoordSettings settings)
     {
-        (_host, _root, _silo) = (host, new RootTree(host, settings), settings.ReplicaId);
+        (_host, _root, _silo) = (host, new RootTree(host), settings.ReplicaId);
         _mayHaveReplaced =
             settings is { ReplaceLostMember: true, Join: true } && host.Directory.Log.LastIndex.Value == 0;
         _servingSinceMs = host.Pump.Serving.ContinueWith(static _ => Environment.TickCount64, TaskScheduler.Default);

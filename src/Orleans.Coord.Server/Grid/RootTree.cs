@@ -16,8 +16,7 @@ internal sealed record RootZnode(string Path, byte[]? Data, Stat Stat);
 
 /// <summary>Reads and writes the grid's znodes in the default tree, as its super user.</summary>
 /// <param name="root">This silo's member of the root group.</param>
-/// <param name="settings">They may require an identity of every session.</param>
-internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
+internal sealed class RootTree(ReplicaHost root)
 {
     private readonly CallerIdentities _reader = Super();
     private volatile Tuple<long, Catalog>? _parsed;
@@ -69,12 +68,9 @@ internal sealed class RootTree(ReplicaHost root, CoordSettings settings)
     {
         var frames = new JuteWriter();
         OneWrite.Add(frames, OneWrite.Xid, request => WriteMulti(request, changes));
-        string[] required =
-            settings.RequireAuth.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
-        (string, string)[] identities =
-            [("super", ""), .. required.Select(static scheme => (scheme, "coord-grid"))];
         (CoordErrorCode code, byte[] body) = await OneWrite
-            .SendAsync(root.Pump, root.Pump.Budgets, IPAddress.Loopback, identities, frames).WaitAsync(cancelled);
+            .SendAsync(root.Pump, root.Pump.Budgets, IPAddress.Loopback, [("super", "")], frames)
+            .WaitAsync(cancelled);
         var reply = new JuteReader(body);
         return code == CoordErrorCode.SystemError
             ? throw new GridRefusedException("The default tree takes no writes, because its disks are full.")

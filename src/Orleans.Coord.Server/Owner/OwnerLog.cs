@@ -35,12 +35,6 @@ internal static partial class OwnerLog
     public static partial void Waits(ILogger logger, string reason);
 
     [LoggerMessage(
-        1446, LogLevel.Warning,
-        "The grain storage {Name} is in the silos' memory. When a silo stops, the tree is lost, and all locks with "
-        + "it. Use a durable store, except for development")]
-    public static partial void OnlyInMemory(ILogger logger, string name);
-
-    [LoggerMessage(
         1447, LogLevel.Error,
         "This silo serves no ZooKeeper clients, because its port is not available. Choose another ClientPort")]
     public static partial void NoPort(ILogger logger, Exception error);

@@ -34,7 +34,7 @@ internal static class StoreServices
             .AddSingleton(services => new OwnerSilo(settings with { AdminPort = 0 }, services, loggersOf(services)))
             .AddSingleton<IOwnerSilo>(static services => services.GetRequiredService<OwnerSilo>())
             .AddSingleton(services =>
-                FindStore(services, name, start, loggersOf(services).CreateLogger(OwnerLog.Category)));
+                FindStore(services, name, settings, start, loggersOf(services).CreateLogger(OwnerLog.Category)));
 
         // A wrong name fails the silo's start. From here on, grains find a replica to wait for.
         StartStep.Add(silo, ServiceLifecycleStage.RuntimeInitialize, static (services, _) =>
@@ -46,14 +46,16 @@ internal static class StoreServices
     }
 
     private static ApplicationStore FindStore(
-        IServiceProvider services, string name, ProviderStart start, ILogger logger)
+        IServiceProvider services, string name, CoordSettings settings, ProviderStart start, ILogger logger)
     {
         IGrainStorage storage = services.GetKeyedService<IGrainStorage>(name) ?? throw new CoordServerException(
             $"CoordSiloOptions.GrainStorage is '{name}', but the silo has no grain storage of that name. Add one, for "
             + $"instance with AddAdoNetGrainStorage(\"{name}\", ...). The default one is called 'Default'.");
-        if (storage is MemoryGrainStorage)
+        if (storage is MemoryGrainStorage && !settings.TemporaryData)
         {
-            OwnerLog.OnlyInMemory(logger, name);
+            throw new CoordServerException(
+                $"The grain storage '{name}' is in the silos' memory, so the tree would be lost when a silo stops. "
+                + "Name a durable store. For development, set CoordSiloOptions.InMemory.");
         }
 
         string serviceId = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;

@@ -35,8 +35,14 @@ internal sealed partial record CoordSettings
     public KerberosSettings Kerberos { get; init; } = new();
 
     [Setting(
-        "Clients must authenticate with one of these schemes before they are served, `sasl,x509`. With `digest`, any "
-        + "password passes",
+        "Where clients without a login may come from, besides this machine: networks such as `10.0.0.0/8,fd00::/8`, "
+        + "`any` or `none`. A silo whose port is open to a network needs this, `RequireAuth`, or clients' "
+        + "certificates. A `digest` is a login only if it is a super user's. Short form: `--allow`")]
+    public string AllowAnonymous { get; init; } = "";
+
+    [Setting(
+        "All clients of the ports must authenticate with one of these schemes before they are served, `sasl,x509`. "
+        + "With `digest`, any password passes",
         ZooKeeper = "enforce.auth.schemes")]
     public string RequireAuth { get; init; } = "";
 
@@ -51,6 +57,7 @@ internal sealed partial record CoordSettings
         Require(
             SuperUsers.OfDigest(this).All(static id => id.Contains(':', StringComparison.Ordinal)),
             nameof(SuperDigest), "(hidden)", "user:base64(sha1(user:password)), as for ZooKeeper's superDigest");
+        _ = AnonymousClients.NetworksOf(this);
         _ = Authentication.DigestAlgorithmsOf(this);
         _ = new PrincipalRules(Kerberos, Kerberos.Realm);
         string[] attributes = ["CN", "OU", "O", "L", "ST", "C", "DC", "UID", "STREET"];

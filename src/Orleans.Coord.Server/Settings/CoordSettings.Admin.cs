@@ -15,8 +15,8 @@ internal sealed partial record CoordSettings
     public bool AdminTls { get; init; }
 
     [Setting(
-        "The admin server requires a token or the super user's login for every request, except for probes. The file "
-        + "`admin-token.read` beside the token contains a read-only token for Prometheus")]
+        "The admin server requires a token or the super user's login for `/metrics` too, and also from the loopback. "
+        + "Probes never need one. The file `admin-token.read` beside the token contains a read-only token")]
     public bool AdminLogin { get; init; }
 
     [Setting("The admin server has a dashboard for browsers at `/dashboard`. It requires the admin token")]

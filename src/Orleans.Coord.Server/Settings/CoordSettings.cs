@@ -20,6 +20,11 @@ internal sealed partial record CoordSettings
     public string DataDirectory { get; init; } = "data";
 
     [Setting(
+        "For tests: the data may be lost. Without this, a member on a network refuses a new `DataDirectory` in tmpfs, "
+        + "on a container's own layer, or with a relative path in an application")]
+    public bool TemporaryData { get; init; }
+
+    [Setting(
         "The address to listen on for clients: `localhost`, `*` for all addresses, or one IP address",
         ZooKeeper = "clientPortAddress")]
     public string ClientAddress { get; init; } = "localhost";

@@ -69,6 +69,7 @@ internal static class SiloGateway
     private static GatewayOptions OptionsOf(CoordSettings settings, IPEndPoint listenOn) => new()
     {
         EndPoint = listenOn,
+        AnonymousNetworks = AnonymousClients.NetworksOf(settings),
         MaxConnections = settings.UsableConnections,
         UnsentBytesOfAll = settings.MaxUnsentBytes,
         AdminHosts = Words(settings.AdminHosts),

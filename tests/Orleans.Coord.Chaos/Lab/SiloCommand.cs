@@ -29,6 +29,9 @@ internal static class SiloCommand
             $"SegmentBytes={(options.IsSoak ? 1 : 8) << 20}", $"SnapshotLogBytes={(options.IsSoak ? 1 : 8) << 19}",
             "DiskReserveBytes=33554432", "TickTimeMs=1000", "FourLetterWords=srvr,mntr",
         ];
+        // The load has no login, and a disk may be in memory. A release that is tried may not know these settings.
+        string[] lab = KnowsSettingsOfLab(options) ? ["AllowAnonymous=any", "TemporaryData=true"] : [];
+        settings.AddRange(lab);
         if (options.IsCluster)
         {
             settings.AddRange($"AdminPort={Member.AdminPort}", $"MaxTreeBytes={32 << 20}", "ContainerCheckMs=2000");
@@ -69,6 +72,7 @@ internal static class SiloCommand
                 $"address={member.Host}", $"port={NamespaceNetwork.SiloPort}", $"healthPort={Member.AdminPort}",
                 $"clientPort={network.ClientAddress(member.Id).Port}", "set:TickTimeMs=1000",
                 $"holders={options.HasHolders}",
+                .. lab.Select(one => $"set:{one}"),
             ],
             _ =>
             [
@@ -103,4 +107,9 @@ internal static class SiloCommand
         static IEnumerable<string> Set(IEnumerable<string> all) =>
             all.SelectMany(one => (string[])["--set", $"Coord:{one}"]);
     }
+
+    private static bool KnowsSettingsOfLab(Options options) => Directory.EnumerateFiles(
+            Path.GetDirectoryName(Path.GetFullPath(options.IsApplication ? options.Application : options.Silo))!,
+            "Orleans.Coord.*.dll")
+        .Any(static file => File.ReadAllBytes(file).AsSpan().IndexOf("get_TemporaryData"u8) >= 0);
 }

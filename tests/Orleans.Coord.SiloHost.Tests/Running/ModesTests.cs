@@ -84,7 +84,7 @@ public sealed class ModesTests : IAsyncLifetime
         }
 
         await StopAllAsync();
-        SiloComposition silo = await UpAsync(("ClientAddress", "*"));
+        SiloComposition silo = await UpAsync(("ClientAddress", "*"), ("AllowAnonymous", "none"));
         await using CoordClient reader = await ConnectAsync(silo.Gateway!.EndPoint.Port);
 
         Assert.NotNull(await reader.ExistsAsync("/kept"));

@@ -31,7 +31,7 @@ public sealed class OtlpTests
             SiloLog.Starts(loggers.CreateLogger("Orleans.Coord.Silo"), "one silo", "/sent");
         }
 
-        await using (CoordServer server = await CoordServer.StartAsync())
+        await using (CoordServer server = await CoordServer.StartAsync(new() { InMemory = true }))
         await using (await OtlpExport.StartAsync(target, server.Silo.Gateway))
         {
             await server.Silo.Replica.AskAsync(static _ => true);

@@ -51,7 +51,8 @@ internal static class Failures
                 "The server refuses the credentials in --auth (or COORD_AUTH). Write SCHEME:CREDENTIALS, for instance "
                 + "digest:USER:PASSWORD.",
             CoordErrorCode.SessionClosedRequireSaslAuth =>
-                "The server accepts only authenticated sessions. Pass credentials with --auth or COORD_AUTH.",
+                "The server requires a login from this machine. Pass --key, --cert or --auth sasl:USER:PASSWORD, or "
+                + "start the silos with --allow and this machine's network.",
             CoordErrorCode.InvalidAcl =>
                 "The server refuses the access control list. Write entries as SCHEME:ID:PERMISSIONS, for instance "
                 + "world:anyone:r. The scheme `auth` needs credentials with --auth.",

@@ -142,6 +142,13 @@ spec:
             - {name: Coord__EnsembleName, value: {{ include "coord.name" . }}}
             - {name: Coord__Members, value: {{ include "coord.members" . | quote }}}
             {{- end }}
+            {{- $access := print (include "coord.setting" (list .Values "AllowAnonymous")) (include "coord.setting" (list .Values "RequireAuth")) }}
+            {{- if not (or $access .Values.clientCertificates.secret) }}
+            {{- if not .Values.networkPolicy.enabled }}
+            {{- fail "Without the network policy, every pod could read and delete the znodes. Set settings.AllowAnonymous to the clients' networks, or to any. Or require a login, with clientCertificates or settings.RequireAuth." }}
+            {{- end }}
+            - {name: Coord__AllowAnonymous, value: any}
+            {{- end }}
             - {name: Coord__AdminHosts, value: "*"}
             - {name: Coord__PeerTls__CertificateFile, value: /certificates/tls.crt}
             - {name: Coord__PeerTls__KeyFile, value: /certificates/tls.key}

@@ -20,7 +20,7 @@ internal static class SettingsPage
 
         Some defaults are lower in a [silo with little memory](LIMITS.md#silos-with-little-memory).
 
-        `./coord settings` generates this page from the declarations in `src/Orleans.Coord.Server/Settings`.
+        `./coord settings` generates this page from the declarations in `src/Orleans.Coord.Runtime/Settings`.
 
         """;
 

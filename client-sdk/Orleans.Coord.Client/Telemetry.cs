@@ -46,14 +46,6 @@ internal static class Telemetry
     /// <summary>Whether anything listens to the metrics or traces.</summary>
     public static bool IsOn => Duration.Enabled || Source.HasListeners();
 
-    /// <summary>
-    /// Whether a code means that something went wrong. The others answer a question, such as whether a znode exists or
-    /// has a version, and healthy recipes get them all the time.
-    /// </summary>
-    public static bool IsError(CoordErrorCode code) => code is not (
-        CoordErrorCode.Ok or CoordErrorCode.NoNode or CoordErrorCode.NodeExists or CoordErrorCode.BadVersion
-        or CoordErrorCode.NotEmpty);
-
     /// <summary>The value of the tag <c>error.type</c>.</summary>
     public static string? TypeOf(Exception error) =>
         error is CoordException coord ? coord.Code.ToString() : error.GetType().FullName;
@@ -90,7 +82,7 @@ internal static class Telemetry
         public void Ended(CoordErrorCode code)
         {
             _status = code.ToString();
-            _error = IsError(code) ? _status : null;
+            _error = ErrorCodes.IsError(code) ? _status : null;
         }
 
         public void Failed(Exception error) => _error = TypeOf(error);

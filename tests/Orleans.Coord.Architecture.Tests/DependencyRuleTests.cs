@@ -23,19 +23,21 @@ public sealed class DependencyRuleTests
         ["Grains.Abstractions"] = ["Primitives"],
         ["Grains"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Grains.Abstractions", "Membership"],
         ["Client"] = ["Primitives", "Jute"],
+        ["Runtime"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp"],
         ["Server"] =
         [
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
-            "Grains.Abstractions", "Membership", "Client", "Client.Grains", "Clustering",
+            "Grains.Abstractions", "Membership", "Runtime", "Client", "Client.Grains", "Clustering",
         ],
-        ["Migration"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Server", "Client", "Cli"],
+        ["Migration"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Runtime", "Client", "Cli"],
         ["SiloHost"] =
         [
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
-            "Grains.Abstractions", "Server", "Migration", "Cli",
+            "Grains.Abstractions", "Runtime", "Server", "Migration", "Cli",
         ],
-        ["Testing"] = ["Primitives", "Consensus", "Tree", "Replication", "Gateway", "Server", "Client", "Recipes"],
-        ["Aspire.Hosting"] = ["Server", "Client", "Client.Hosting"],
+        ["Testing"] =
+            ["Primitives", "Consensus", "Tree", "Replication", "Gateway", "Runtime", "Server", "Client", "Recipes"],
+        ["Aspire.Hosting"] = ["Runtime", "Server", "Client", "Client.Hosting"],
         ["Aspire"] = ["Client", "Client.Hosting", "OpenTelemetry"],
         ["DistributedLock"] = ["Client", "Recipes"],
         ["RateLimiting"] = ["Primitives", "Client", "Recipes"],
@@ -91,6 +93,13 @@ public sealed class DependencyRuleTests
         ];
         Assert.Empty(Load(project).GetReferencedAssemblies().Select(a => a.Name!).Intersect(banned));
     }
+
+    [Theory]
+    [InlineData("Runtime")]
+    [InlineData("Migration")]
+    public void A_replica_and_its_data_need_no_Orleans(string project) => Assert.DoesNotContain(
+        Load(project).GetReferencedAssemblies().Select(a => a.Name!),
+        n => n.StartsWith("Orleans", StringComparison.Ordinal) && !n.StartsWith(Prefix, StringComparison.Ordinal));
 
     [Fact]
     public void Every_project_of_the_solution_has_its_place_in_the_table()

@@ -17,7 +17,7 @@ import suite
 PACKAGES = servers.REPOSITORY / "artifacts" / "packages"
 # The engine's assemblies, by the package that has them inside.
 ENGINE = {"Client": ("Jute", "Net"), "Clustering": ("Membership",),
-          "Server": ("Consensus", "Gateway", "Grains", "Replication", "Tcp", "Tree", "Wal")}
+          "Server": ("Consensus", "Gateway", "Grains", "Replication", "Runtime", "Tcp", "Tree", "Wal")}
 # .NET 9 takes their libraries for .NET 8.
 WITHOUT_NET9 = [f"Orleans.Coord.{name}" for name in (
     "Grains.Abstractions", "Client.Grains", "Clustering", "Testing", "Aspire.Hosting", "Server", "Diagnostics")]

@@ -1,3 +1,5 @@
+using Orleans.Coord.Jute;
+
 namespace Orleans.Coord.Client;
 
 /// <summary>
@@ -39,5 +41,5 @@ internal static class UnchangedWrites
         client.TryDeleteUnchangedAsync(path, read with { Version = CoordClient.AnyVersion }, cancellationToken);
 
     private static CoordErrorCode Expected(CoordErrorCode code, string path) =>
-        Telemetry.IsError(code) ? throw CoordException.For(code, path) : code;
+        ErrorCodes.IsError(code) ? throw CoordException.For(code, path) : code;
 }

@@ -18,7 +18,7 @@ internal static class MemberFolder
         string[] found =
         [
             .. from folder in Directory.Exists(parent) ? Directory.GetDirectories(parent) : [data]
-               where LocalMember.OwnerOf(folder) is var (space, member) && space == (id ?? space)
+               where MemberFolders.OwnerOf(folder) is var (space, member) && space == (id ?? space)
                    && Path.GetFileName(folder)
                    == string.Create(CultureInfo.InvariantCulture, $"{name}-{space:x}-{member}")
                orderby folder

@@ -58,7 +58,7 @@ internal sealed class RolledBackCopy
             var disk = new NativeDisk();
             SavedState saved = SavedState.OfMember(folder, acceptTailLoss);
             ReplicaId id = DirectoryOwner.Find(folder, disk)?.Member
-                ?? new ReplicaId((byte)(LocalMember.OwnerOf(folder)?.Member ?? 0));
+                ?? new ReplicaId((byte)(MemberFolders.OwnerOf(folder)?.Member ?? 0));
             // A learner cannot lead, and would be ahead of every leader for ever.
             bool isVoter = saved.Group.IsVoter(id);
             leaps = leaps == 0 && Rollback.IsNewest(folder, disk, saved.Last) ? 1 : leaps;

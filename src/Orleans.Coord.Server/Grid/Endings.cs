@@ -26,9 +26,9 @@ internal sealed class Endings(CoordSettings silo)
     /// <summary>Learns a version of the catalog. One task at a time calls this.</summary>
     public void Follow(Catalog catalog)
     {
-        string parent = LocalMember.ParentFolder(silo);
+        string parent = MemberFolders.ParentFolder(silo);
         _older ??= Directory.Exists(parent)
-            ? [.. Directory.GetDirectories(parent).Select(static folder => LocalMember.OwnerOf(folder)?.Space)]
+            ? [.. Directory.GetDirectories(parent).Select(static folder => MemberFolders.OwnerOf(folder)?.Space)]
             : [];
         _tombstones = [.. (catalog.Tombstones ?? []).Where(ended => ended.Silos.Contains(silo.ReplicaId))];
         foreach (long space in _ends.Keys.Except(_tombstones.Select(static ended => ended.Id)))

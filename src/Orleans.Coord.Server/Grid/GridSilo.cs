@@ -87,7 +87,11 @@ internal sealed class GridSilo(
 
     public byte[] Report()
     {
-        replica.Grid?.Asked();
+        if (RequestContext.Get(PlannerLoop.UnstoredKey) is null)
+        {
+            replica.Grid?.Asked();
+        }
+
         KeyValuePair<long, LocalSpace>[] spaces = [.. _spaces.OrderBy(static pair => pair.Key)];
         return GridZnodes.Write(new SiloReport(
             settings.ReplicaId, settings.Zone, _memory.OfferedBytes,
@@ -247,7 +251,7 @@ internal sealed class GridSilo(
     // Deletes the data of retired members, once they have stopped. Folders that the catalog does not know stay.
     private void Sweep(Catalog catalog)
     {
-        string parent = LocalMember.ParentFolder(settings);
+        string parent = MemberFolders.ParentFolder(settings);
         if (ReferenceEquals(catalog, _sweptFor))
         {
             return;
@@ -257,7 +261,7 @@ internal sealed class GridSilo(
         Exception? failure = null;
         foreach (string folder in Directory.Exists(parent) ? Directory.GetDirectories(parent) : [])
         {
-            if (LocalMember.OwnerOf(folder) is not var (space, member) || !catalog.HasRetired(space, member))
+            if (MemberFolders.OwnerOf(folder) is not var (space, member) || !catalog.HasRetired(space, member))
             {
                 continue;
             }

@@ -46,18 +46,6 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
     /// <summary>Whether it has served, and is still a member. Only then should clients come to it.</summary>
     public bool IsFit => _running is { Replica.Pump.Serving.IsCompleted: true, Removed.IsCompleted: false };
 
-    /// <summary>The folder that has the data directories of a silo's members.</summary>
-    public static string ParentFolder(CoordSettings silo) =>
-        Path.Combine(Path.GetFullPath(silo.DataDirectory), "namespaces");
-
-    /// <summary>Whose data directory a folder is; null if its name is not one of ours.</summary>
-    public static (long Space, int Member)? OwnerOf(string folder) =>
-        Path.GetFileName(folder).Split('-') is [_, .., var space, var member]
-        && long.TryParse(space, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out long spaceId)
-        && int.TryParse(member, NumberStyles.None, CultureInfo.InvariantCulture, out int memberId) && memberId > 0
-            ? (spaceId, memberId)
-            : null;
-
     /// <summary>Takes the next step that the catalog asks for, and reports.</summary>
     public async Task<MemberStatus> TendAsync(Space space, CancellationToken cancelled)
     {
@@ -121,7 +109,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
 
         var disk = new NativeDisk();
         string name = string.Create(CultureInfo.InvariantCulture, $"{space.Name}-{space.Id:x}");
-        string folder = Path.Combine(ParentFolder(silo), string.Create(CultureInfo.InvariantCulture, $"{name}-{id}"));
+        string folder = Path.Combine(MemberFolders.ParentFolder(silo), string.Create(CultureInfo.InvariantCulture, $"{name}-{id}"));
         if (step == MemberStep.Prepare)
         {
             _keeper.Prepared(await OnOwnThread(() => Prepare(folder, disk, space)));
@@ -168,11 +156,11 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
     private string Prepare(string folder, NativeDisk disk, Space space)
     {
         // Each level is made by itself, so that its entry is synced.
-        disk.CreateDirectory(ParentFolder(silo));
+        disk.CreateDirectory(MemberFolders.ParentFolder(silo));
         if (space.FirstZxid is { } zxid && id <= space.Size && !Directory.Exists(folder))
         {
             // Each founder writes the same empty tree. The folder gets its name last, so a crash leaves no half of one.
-            string draft = Path.Combine(ParentFolder(silo), $"tmp.{Path.GetFileName(folder)}");
+            string draft = Path.Combine(MemberFolders.ParentFolder(silo), $"tmp.{Path.GetFileName(folder)}");
             if (Directory.Exists(draft))
             {
                 Directory.Delete(draft, recursive: true);
@@ -181,7 +169,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
             CoordStateMachine empty = new CoordStateMachine().At(zxid, 0, EnsembleConfig.None, FeatureLevels.First);
             ImportTarget.Write(draft, _keeper.FirstVoters(space), empty, new Term(1));
             Directory.Move(draft, folder);
-            disk.SyncDirectory(ParentFolder(silo));
+            disk.SyncDirectory(MemberFolders.ParentFolder(silo));
         }
 
         using DataDirectory directory = DataDirectory.Open(

@@ -9,7 +9,7 @@ namespace Orleans.Coord.Server.Grid;
 /// <param name="silo">The silo's settings.</param>
 /// <param name="spaces">The namespaces that the silo knows, by name.</param>
 internal sealed class NamespaceAdmin(CoordSettings silo, IReadOnlyDictionary<string, LocalSpace> spaces)
-    : INamespaceAdmin
+    : IOwnMembers
 {
     private const int SweepEveryMs = 60_000;
 
@@ -36,7 +36,6 @@ internal sealed class NamespaceAdmin(CoordSettings silo, IReadOnlyDictionary<str
         }
     }
 
-    /// <summary>The reports on this silo's members of a namespace.</summary>
     public IReadOnlyList<MemberStatus> ReportsOn(Space space) => spaces.GetValueOrDefault(space.Name)?.Reports ?? [];
 
     public (NamespaceAnswer Answer, IConnectionCarrier? Target) Choose(NamespaceRequest request)

@@ -14,6 +14,9 @@ namespace Orleans.Coord.Server.Grid;
 internal sealed class PlannerLoop(
     CoordSettings settings, RootTree root, IGrainFactory grains, ReplicaSilos silos, ILogger logger)
 {
+    /// <summary>The planner sets this in the request context while it cannot store the reports.</summary>
+    public const string UnstoredKey = "coord.reports-unstored";
+
     // Other programs may use many of the usual ports, but a search must end.
     private const int MostProbeRounds = 50;
 
@@ -95,7 +98,7 @@ internal sealed class PlannerLoop(
     {
         if (_areUnstored)
         {
-            RequestContext.Set(GridWatch.UnstoredKey, true);
+            RequestContext.Set(UnstoredKey, true);
         }
 
         byte[]?[] reports = await Task.WhenAll(

@@ -23,7 +23,7 @@ internal sealed class Seeds(CoordSettings silo, Func<long> newId)
     private static readonly ReplicaId _founder = new(1);
 
     private readonly NativeDisk _disk = new();
-    private readonly string _parent = LocalMember.ParentFolder(silo);
+    private readonly string _parent = MemberFolders.ParentFolder(silo);
     private int _isBusy;
 
     private string Work => Path.Combine(_parent, "restore.tmp");
@@ -88,7 +88,7 @@ internal sealed class Seeds(CoordSettings silo, Func<long> newId)
             foreach (string folder in Directory.GetDirectories(_parent))
             {
                 // A member's first start names the folder's owner, before it can accept any write.
-                if (LocalMember.OwnerOf(folder) is var (space, _) && catalog.Find(space) is null
+                if (MemberFolders.OwnerOf(folder) is var (space, _) && catalog.Find(space) is null
                     && now - Directory.GetLastWriteTimeUtc(folder) > Life
                     && DirectoryOwner.Find(folder, _disk) is null && FirstTree.Read(folder, _disk) != 0)
                 {

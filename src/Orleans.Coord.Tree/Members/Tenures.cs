@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 
 [assembly: InternalsVisibleTo("Orleans.Coord.Cli")]
 [assembly: InternalsVisibleTo("Orleans.Coord.Migration")]
+[assembly: InternalsVisibleTo("Orleans.Coord.Runtime")]
 [assembly: InternalsVisibleTo("Orleans.Coord.Server")]
 [assembly: InternalsVisibleTo("Orleans.Coord.Wal")]
 

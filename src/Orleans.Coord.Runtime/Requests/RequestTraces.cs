@@ -115,7 +115,7 @@ internal static class RequestTraces
             whole.SetTag("rpc.response.status_code", Code.ToString());
             whole.SetTag("coord.path", Path).SetTag("coord.session", $"0x{SessionId:x}");
             whole.SetTag("coord.zxid", Index == 0 ? null : $"0x{Index:x}");
-            if (Client.Telemetry.IsError(Code))
+            if (ErrorCodes.IsError(Code))
             {
                 whole.SetTag("error.type", Code.ToString()).SetStatus(ActivityStatusCode.Error);
             }

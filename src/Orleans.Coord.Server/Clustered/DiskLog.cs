@@ -1,9 +1,10 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
+using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Silo;
 
-namespace Orleans.Coord.Server.Composition;
+namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>The log on members' disks: this silo's replica of the root group, and its links to the others.</summary>
 /// <param name="description">What the silo is, with its id.</param>

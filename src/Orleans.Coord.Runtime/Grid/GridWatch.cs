@@ -12,9 +12,6 @@ namespace Orleans.Coord.Server.Grid;
 /// </summary>
 internal sealed class GridWatch
 {
-    /// <summary>The planner sets this in the request context while it cannot store the reports.</summary>
-    public const string UnstoredKey = "coord.reports-unstored";
-
     /// <summary>A report is old after this long. An election and a round with a silent silo take less.</summary>
     public const int OldAfterMs = 10_000;
 
@@ -48,11 +45,8 @@ internal sealed class GridWatch
     /// <summary>The planner has asked for this silo's report. So it runs, and keeps the stored reports new.</summary>
     public void Asked()
     {
-        if (RequestContext.Get(UnstoredKey) is null)
-        {
-            Interlocked.CompareExchange(ref _firstAskedMs, Environment.TickCount64, Never);
-            Volatile.Write(ref _lastAskedMs, Environment.TickCount64);
-        }
+        Interlocked.CompareExchange(ref _firstAskedMs, Environment.TickCount64, Never);
+        Volatile.Write(ref _lastAskedMs, Environment.TickCount64);
     }
 
     /// <summary>The grid's metrics; none if there is no namespace.</summary>
@@ -160,7 +154,7 @@ internal sealed class GridWatch
 
         bool IsAwaited(Space space)
         {
-            IReadOnlyList<MemberStatus> own = (_host.Namespaces as NamespaceAdmin)?.ReportsOn(space) ?? [];
+            IReadOnlyList<MemberStatus> own = _host.Namespaces?.ReportsOn(space) ?? [];
             bool isStarting = space.Members.Any(member => member.Silo == _silo && member.Role == MemberRole.Voter)
                 && !own.Any(static report => report.State is MemberCondition.Follower or MemberCondition.Leader);
             return (isStarting || space.Members.Any(member => replaced.Contains(member.Silo)))

@@ -127,7 +127,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     public Func<IEnumerable<Figure>> NamespaceFigures { get; set; } = static () => [];
 
     /// <summary>The namespaces on the same silo, for its admin port; null while it carries none.</summary>
-    public INamespaceAdmin? Namespaces { get; set; }
+    public IOwnMembers? Namespaces { get; set; }
 
     /// <summary>Measures the whole grid; null unless this is a member of a root group that may have one.</summary>
     public GridWatch? Grid { get; private set; }

@@ -3,12 +3,12 @@ using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server.Composition;
+namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
 /// The root group's links. <c>Coord:Cluster</c> lists the first members with their addresses, and later changes come

@@ -123,7 +123,7 @@ internal sealed partial class CalmLoggers(ILoggerFactory inner, TimeProvider tim
 
             // Orleans logs several stack traces for each call that meets a silo as it leaves. The caller gets the same
             // exception, and says what it means.
-            if (exception is SiloUnavailableException && (category is "Polly" or "Orleans.Messaging"))
+            if (category is "Polly" or "Orleans.Messaging" && exception?.GetType().Name == "SiloUnavailableException")
             {
                 return;
             }

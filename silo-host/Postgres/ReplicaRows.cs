@@ -13,7 +13,7 @@ internal static class ReplicaRows
 {
     private const string InUse = "service_id = $1 AND state_name = 'coord.record'";
 
-    // A replica's head names its writer as "silo 2 (process ...)", after 25 bytes. An owner's head has an address there.
+    // A replica's head names its writer as "silo 2 (process ...)", after 25 bytes. An owner's has an address there.
     private const string Heads =
         $"SELECT key FROM coord_record WHERE {InUse} AND key ~ '^[0-9]+/head$' "
         + "AND substring(payload FROM 26 FOR 5) = 'silo '";
@@ -45,7 +45,7 @@ internal static class ReplicaRows
         }
     }
 
-    /// <summary>Moves the tree, inside the caller's transaction. Returns what happened; null without replicas.</summary>
+    /// <summary>Moves the tree in the caller's transaction. Returns what happened; null without replicas.</summary>
     /// <exception cref="StartupException">The tree cannot be moved. The caller must not commit.</exception>
     public static async Task<string?> MoveAsync(NpgsqlConnection connection, string clusterId)
     {

@@ -69,7 +69,7 @@ public sealed class GuestTests
     public async Task Locks_work_behind_a_filter_that_demands_a_tenant_of_all_other_calls()
     {
         await using var cluster = new StoreCluster(new SharedStore());
-        cluster.Silo = static silo => silo.AddIncomingGrainCallFilter(static context =>
+        cluster.Silo = static silo => silo.AddIncomingGrainCallFilter(context =>
             context.IsCoordCall() || context.TargetId.IsSystemTarget() || RequestContext.Get("tenant") is not null
                 ? context.Invoke()
                 : throw new UnauthorizedAccessException("No tenant"));

@@ -83,7 +83,7 @@ public sealed class ApiRuleTests
     public void An_application_sees_only_what_it_needs_of_the_common_namespace()
     {
         // Every application has `using Orleans.Coord`. What only the server's packages need is hidden from its editor.
-        string[] shown = ["Acl", "CoordErrorCode", "CoordLimits", "Permissions", "Stat", "WatchEventType", "ZnodePath"];
+        string[] shown = ["Acl", "CoordErrorCode", "Permissions", "Stat", "WatchEventType", "ZnodePath"];
         Assert.Equal(shown, typeof(Acl).Assembly.GetExportedTypes()
             .Where(static type => type.GetCustomAttribute<EditorBrowsableAttribute>()?.State
                 != EditorBrowsableState.Never)

@@ -23,6 +23,7 @@ public sealed class SnippetTests
     public void Examples_of_the_page_on_Orleans_are_compiled() => Assert.True(CheckExamples(
         "docs/ORLEANS.md",
         "samples/OrleansClient/GrainBook.cs",
+        "tests/Application.Tests/GuestTests.cs",
         "tests/Application.Tests/TestClusterTests.cs",
         "tests/Orleans.Coord.Clustering.Tests/DocumentedExample.cs",
         "tests/Orleans.Coord.Server.Tests/OwnSiloTests.cs") > 0);

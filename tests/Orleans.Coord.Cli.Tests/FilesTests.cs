@@ -80,7 +80,8 @@ public sealed class FilesTests : IAsyncLifetime
 
             string said = await RunAsync(ExitCode.Failed, "load", file, "--overwrite");
 
-            Assert.Contains(cause == "not valid UTF-8" ? $"{file}: " : $"{file}, line 3: ", said, StringComparison.Ordinal);
+            Assert.Contains(
+                cause == "not valid UTF-8" ? $"{file}: " : $"{file}, line 3: ", said, StringComparison.Ordinal);
             Assert.Contains(cause, said, StringComparison.Ordinal);
         }
 

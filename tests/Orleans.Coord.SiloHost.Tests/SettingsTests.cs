@@ -98,7 +98,7 @@ public sealed partial class SettingsTests
     [InlineData("ClusterDirectory", "elsewhere", "UseCoordCluster")]
     [InlineData("RemoveObserversAfterMs", "60000", "coord member remove")]
     [InlineData("Database", "Host=db", "--cluster 1=HOST,2=HOST,3=HOST")]
-    public void The_settings_of_a_removed_way_stop_the_start_and_name_the_step(string name, string value, string step) =>
+    public void A_removed_way_stops_the_start_and_names_the_step(string name, string value, string step) =>
         Assert.Contains(
             step, Assert.Throws<StartupException>(() => SiloDescription.Of(Bound(name, value))).Message,
             StringComparison.Ordinal);

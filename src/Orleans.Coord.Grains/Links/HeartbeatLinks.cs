@@ -39,7 +39,7 @@ internal sealed class HeartbeatLinks(
         }
     }
 
-    /// <summary>The link to the silo of a member's grain; null if that silo is not active, or lacks the grain.</summary>
+    /// <summary>The link to the silo of a member's grain; null if that silo is not active, or lacks it.</summary>
     public Link? To(long memberKey)
     {
         byte id = (byte)(memberKey >> 8);

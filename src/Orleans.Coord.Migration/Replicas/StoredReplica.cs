@@ -37,7 +37,7 @@ internal sealed record StoredReplica(ReplicaId Id, string Founders, SavedState S
     }
 
     /// <summary>Of this replica and another one, the one with the newer log.</summary>
-    /// <exception cref="StartupException">They belong to different groups, so their logs cannot be compared.</exception>
+    /// <exception cref="StartupException">They are of different groups, so their logs cannot be compared.</exception>
     public StoredReplica OrNewer(StoredReplica other)
     {
         if (Founders.Length > 0 && other.Founders.Length > 0 && Founders != other.Founders)

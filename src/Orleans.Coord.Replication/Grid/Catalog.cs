@@ -22,7 +22,8 @@ namespace Orleans.Coord.Replication.Grid;
 /// </param>
 /// <param name="Tombstones">The deleted namespaces whose names are not free yet.</param>
 /// <param name="HighestZxid">
-/// No deleted namespace had a higher zxid. New ones begin above, even if a clock was set back. See <see cref="FirstZxids"/>.
+/// No deleted namespace had a higher zxid. New ones begin above, even if a clock was set back.
+/// See <see cref="FirstZxids"/>.
 /// </param>
 internal sealed record Catalog(
     int Format, Space[] Namespaces, long[] Deleted, int[] Drained, bool IsRebalancing, int[]? FormerPorts = null,

@@ -20,7 +20,7 @@ internal sealed class AdminAuthority(Func<ReplicaHost?> replica, string? tokenFi
 
     /// <summary>The authority of a silo's admin port.</summary>
     /// <param name="settings">Checked settings.</param>
-    /// <param name="folder">The silo's own folder. Without one, it has a token only if the settings name a file.</param>
+    /// <param name="folder">The silo's folder. Without one, it has a token only if the settings name a file.</param>
     /// <param name="replica">Finds the replica.</param>
     /// <exception cref="StartupException">The token cannot be written.</exception>
     public static AdminAuthority Of(CoordSettings settings, string? folder, Func<ReplicaHost?> replica)

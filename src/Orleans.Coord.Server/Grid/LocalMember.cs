@@ -109,7 +109,8 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
 
         var disk = new NativeDisk();
         string name = string.Create(CultureInfo.InvariantCulture, $"{space.Name}-{space.Id:x}");
-        string folder = Path.Combine(MemberFolders.ParentFolder(silo), string.Create(CultureInfo.InvariantCulture, $"{name}-{id}"));
+        string folder = Path.Combine(
+            MemberFolders.ParentFolder(silo), string.Create(CultureInfo.InvariantCulture, $"{name}-{id}"));
         if (step == MemberStep.Prepare)
         {
             _keeper.Prepared(await OnOwnThread(() => Prepare(folder, disk, space)));

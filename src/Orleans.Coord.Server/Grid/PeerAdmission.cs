@@ -23,7 +23,8 @@ internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
         directory.Log.LastIndex.Value);
 
     /// <summary>The replica as its grain sees it, with this object as its judge.</summary>
-    public LocalReplica Guard(ReplicaId id, ReplicaPump pump) => new(id, pump, pump, Admit) { HasAdmitted = HasAdmitted };
+    public LocalReplica Guard(ReplicaId id, ReplicaPump pump) =>
+        new(id, pump, pump, Admit) { HasAdmitted = HasAdmitted };
 
     /// <summary>Whether to take envelopes from a member.</summary>
     public bool Admit(ReplicaId peer, PeerIdentity shown)

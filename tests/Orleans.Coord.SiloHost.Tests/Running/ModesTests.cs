@@ -89,8 +89,8 @@ public sealed class ModesTests : IAsyncLifetime
 
         Assert.NotNull(await reader.ExistsAsync("/kept"));
         Assert.Null(silo.Description.Warning);
-        Assert.True(OperatingSystem.IsWindows()
-            || File.GetUnixFileMode(Path.Combine(Data, "ensemble.key")) == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
+        Assert.True(OperatingSystem.IsWindows() || File.GetUnixFileMode(Path.Combine(Data, "ensemble.key"))
+            == (UnixFileMode.UserRead | UnixFileMode.UserWrite));
         // Curator would leave the address that works for the one in this znode.
         Assert.DoesNotContain(";", (await reader.GetAsync("/zookeeper/config")).GetText(), StringComparison.Ordinal);
     }
@@ -117,7 +117,8 @@ public sealed class ModesTests : IAsyncLifetime
         Exception ofStore = await Assert.ThrowsAsync<StartupException>(
             () => OpenAsync(("Storage", "GrainStorage"), ("Database", "Host=none")));
 
-        Assert.All([ofDisk, ofStore], static e => Assert.Contains("would be empty", e.Message, StringComparison.Ordinal));
+        Assert.All(
+            [ofDisk, ofStore], static e => Assert.Contains("would be empty", e.Message, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -199,8 +200,8 @@ public sealed class ModesTests : IAsyncLifetime
     [InlineData("TrustNetwork", "true")]
     public async Task A_server_does_not_start_with_a_setting_that_it_would_ignore(string name, string value)
     {
-        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(
-            () => CoordServer.StartAsync(new CoordServerOptions { DataDirectory = Data, Settings = { [name] = value } }));
+        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => CoordServer.StartAsync(
+            new CoordServerOptions { DataDirectory = Data, Settings = { [name] = value } }));
         Assert.Contains(name, refusal.Message, StringComparison.Ordinal);
     }
 

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Grains.Owner;
+using Orleans.Coord.Server.Owner;
 using Orleans.Storage;
 
 namespace Orleans.Coord.SiloHost.Postgres;

@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Owner;
 
 namespace Orleans.Coord.Server.Composition;
 

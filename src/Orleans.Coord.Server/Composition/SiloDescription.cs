@@ -1,6 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Owner;
 using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server.Composition;

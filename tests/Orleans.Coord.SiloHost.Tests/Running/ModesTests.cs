@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Clustering;
+using Orleans.Coord.Server.Owner;
 using Orleans.Coord.Tcp;
 using Orleans.Hosting;
 using Orleans.Storage;

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server.Clustered;
+namespace Orleans.Coord.Server.Owner;
 
 /// <summary>
 /// The database of <c>Coord:Database</c>, which has the log and Orleans' table of silos. The program brings the driver,

@@ -21,6 +21,9 @@ import zkwire
 
 DEPLOY = servers.REPOSITORY / "deploy" / "grafana"
 BOARD = json.loads((DEPLOY / "board.json").read_text())
+# The metrics and tags of applications, which no silo has. The manual lists them, with dots.
+OF_APPLICATIONS = {name.replace(".", "_") for name in
+                   re.findall(r"`(coord\.[a-z_.]+)`", (servers.REPOSITORY / "docs/MONITORING.md").read_text())}
 # There only with a snapshot, with TLS, or with the replicas in a database.
 SOMETIMES = {"coord_snapshot_age_seconds", "coord_certificate_expiry_timestamp_seconds", "coord_storage_answering"}
 # What boards and alerts that are made for ZooKeeper ask for.
@@ -131,7 +134,8 @@ def test_ensemble():
                 used = set(re.findall(r"\b([a-z]+_[a-z_]+|uptime|fsynctime)\b(?!\()", re.sub(r'"[^"]*"', "", expression)))
                 for name in used - SOMETIMES - WORDS - {"histogram_quantile"}:
                     family = re.sub(r"_(bucket|count|sum)$", "", name)
-                    assert name in names or family in names, f"the board asks for {name}, which nobody has"
+                    is_applications = re.sub(r"_(seconds|total)$", "", family) in OF_APPLICATIONS
+                    assert name in names or family in names or is_applications, f"nobody has the board's {name}"
         suite.eventually(lambda: len(prometheus.query("coord_has_leader == 1")) == 3, "Prometheus to see three members")
         for expression in ASKED:
             suite.eventually(lambda: prometheus.query(expression), f"an answer to {expression}")

@@ -26,7 +26,7 @@ internal static class KeptClustering
         builder.ConfigureSilo((_, silo) =>
         {
             // Under TLS, the test cluster's connections in memory never finish closing, and a stop waits for them.
-            silo.Services.Configure<HostOptions>(static host => host.ShutdownTimeout = TimeSpan.FromSeconds(3));
+            silo.Services.PostConfigure<HostOptions>(static host => host.ShutdownTimeout = TimeSpan.FromSeconds(3));
             more?.Invoke(silo);
             silo.UseCoordCluster(options =>
             {

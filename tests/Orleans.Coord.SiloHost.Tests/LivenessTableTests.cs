@@ -108,6 +108,25 @@ public sealed class LivenessTableTests
     }
 
     [Fact]
+    public async Task Only_a_silo_that_stops_gives_up_on_a_table_without_a_quorum()
+    {
+        using var stopping = new CancellationTokenSource();
+        var table = new LivenessTable(_stored, _liveness, MemberOf, static _ => false, _time, NullLogger.Instance)
+        {
+            Self = _table.Self,
+            Group = new(static () => Task.CompletedTask, TimeSpan.FromSeconds(2), stopping.Token),
+        };
+        _store.IsAway = true;
+        await Assert.ThrowsAsync<IOException>(table.ReadAll);
+        Assert.False(table.GivenUp.IsCompleted);
+
+        await stopping.CancelAsync();
+        await table.ReadAll();
+
+        Assert.True(table.GivenUp.IsCompleted);
+    }
+
+    [Fact]
     public async Task A_silo_changes_its_own_rows_at_once() =>
         Assert.True(await DeclareDeadAsync(await AddAsync(Own, SiloStatus.Joining)));
 

@@ -138,7 +138,7 @@ public sealed class RecordDiskTests
     [Fact]
     public void An_owner_keeps_the_disk_if_the_next_one_no_longer_wants_it()
     {
-        using RecordDisk own = _records.Disk("its own silo"), late = _records.Disk("a stand-in");
+        using RecordDisk own = _records.Disk("its own silo"), late = _records.Disk("another silo");
         own.TryLock("", out _);
         late.MayTakeOver = static () => false;
         Assert.Null(late.TryLock("", out string owner));

@@ -35,7 +35,10 @@ internal sealed class RecordSerializer(IGrainStorageSerializer others) : IGrainS
 
         // Orleans' default serializer has written the bytes inside an object that names their type.
         JsonNode bytes = JsonNode.Parse(text)![nameof(RecordState.Bytes)]!;
-        return (T)(object)new RecordState { Bytes = ((bytes as JsonObject)?["$value"] ?? bytes).Deserialize<byte[]>()! };
+        return (T)(object)new RecordState
+        {
+            Bytes = ((bytes as JsonObject)?["$value"] ?? bytes).Deserialize<byte[]>()!,
+        };
     }
 
     private sealed record Provider(string Name);

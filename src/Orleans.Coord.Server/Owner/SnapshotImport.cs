@@ -44,7 +44,8 @@ internal static class SnapshotImport
 
         if (saved.FeatureLevel > settings.FeatureLevel)
         {
-            throw Refusal(file, $"It needs feature level {saved.FeatureLevel}, and the log has {settings.FeatureLevel}. "
+            throw Refusal(
+                file, $"It needs feature level {saved.FeatureLevel}, and the log has {settings.FeatureLevel}. "
                 + "Delete the log's records, and remove the setting FeatureLevel.");
         }
 

@@ -37,7 +37,8 @@ public static class Holders
         {
             CoordDataSource source = NewSource(registered, services);
             await source.WatchAsync(stopping).FirstAsync(stopping);
-            CoordHandle hold = await source.CreateLock($"/crowd/{silo}-{number}").AcquireAsync(cancellationToken: stopping);
+            CoordHandle hold =
+                await source.CreateLock($"/crowd/{silo}-{number}").AcquireAsync(cancellationToken: stopping);
             Console.WriteLine("one of the crowd holds its lock");
             hold.HandleLostToken.Register(() => Console.WriteLine("one of the crowd has lost its lock"));
         }));

@@ -22,7 +22,7 @@ ENV DOTNET_EnableDiagnostics=0 \
     Coord__DataDirectory=/data \
     Coord__ClientAddress=* \
     Coord__AdminPort=8080
-VOLUME /data
+# No VOLUME: each new container would get an empty one. Without a volume of yours at /data, the silo does not start.
 EXPOSE 2181 8080 11111 30000 2888
 USER $APP_UID
 ENTRYPOINT ["dotnet", "/app/Orleans.Coord.SiloHost.dll"]

@@ -819,7 +819,7 @@ def test_orleans_tls_chains():
         root, clients = group.folder / "root.pem", servers.free_port()
         for number, more in ((1, [f"Coord:GrainClientPort={clients}"]), (2, []), (3, [])):
             group.add(number, f"Coord:PeerTls:CertificateFile={chain(f'silo{number}')}",
-                      f"Coord:PeerTls:CaFile={root}", *more)
+                      f"Coord:PeerTls:CaFile={root}", "Coord:PeerTls:Names=silo1,silo2,silo3", *more)
         group.wait(lambda: all(silo.says("\nready") for silo in group.silos.values()), "all silos")
         context = ssl.create_default_context(cafile=root)
         context.check_hostname, context.verify_flags = False, ssl.VERIFY_DEFAULT

@@ -124,7 +124,7 @@ class Certificates(tls.Folder):
     """A certificate for each silo, which are replaced in place."""
 
     def put(self, silo, step, authority, trusted):
-        self.issue("next", f"/CN=silo{silo}-{step}", authority)
+        self.issue("next", f"/CN=silo{silo}-{step}", authority, f"subjectAltName=IP:{servers.HOST}")
         bundle = "".join(Path(self.file(f"{name}.pem")).read_text() for name in trusted)
         Path(self.file("next-ca.pem")).write_text(bundle)
         for new, old in (("next-ca.pem", f"ca{silo}.pem"), ("next.key", f"silo{silo}.key"),

@@ -16,6 +16,7 @@ import servers
 import suite
 from own_cluster import PROGRAM, SAMPLE, Site, finish, run
 
+PAIR = "a.example,b.example"
 DENIED = "requires a login"
 SASL = "--auth=sasl:ann:secret"
 
@@ -51,22 +52,23 @@ def test_service():
     with plain_site() as site:
         a, b, _, _, friend, stranger = site.machines
         key = ("--key", site.key)
-        a.up("--cluster", "a.example", *key).await_refusal("with --allow")
+        a.up("--cluster", PAIR, *key).await_refusal("with --allow")
         settings = {"AdminPort": 8080, "Sasl:Users:ann": "secret", "TemporaryData": "true"}
-        a.up("--cluster", "a.example", *key, "--allow", friend.address, **settings).await_ready()
+        for silo in [one.up("--cluster", PAIR, *key, "--allow", friend.address, **settings) for one in (a, b)]:
+            silo.await_ready()
         stranger.coord("namespace", "create", "shop", "--members=1", "--port=2200", "--servers=a.example", *key)
-        # This silo has no member of the namespace, so it carries its clients to the other one.
-        b.up("--join", "a.example", *key, "--allow", friend.address, **settings).await_ready()
-        check_access(site, "a.example")
-        check_access(site, "a.example:2200")
-        check_access(site, "b.example", "--namespace=shop")
+        # The silo without the namespace's member carries its clients to the other one.
+        home, other = (a, b) if a.says("of namespace shop") else (b, a)
+        check_access(site, a.name)
+        check_access(site, f"{home.name}:2200")
+        check_access(site, other.name, "--namespace=shop")
         assert a.says("AllowAnonymous does not name its network")
 
-        token = (a.data / "admin-token.read").read_text().strip()
+        token = (home.data / "admin-token.read").read_text().strip()
         for prefix in ("", "/namespaces/shop"):
-            assert [status_of(a, prefix + path) for path in ("/livez", "/metrics")] == [200, 200]
-            for path in ("/commands/dump", "/commands/connections", "/commands/watches_by_path"):
-                assert (status_of(a, prefix + path), status_of(a, prefix + path, token)) == (401, 200), prefix + path
+            assert [status_of(home, prefix + path) for path in ("/livez", "/metrics")] == [200, 200]
+            for path in (f"{prefix}/commands/{name}" for name in ("dump", "connections", "watches_by_path")):
+                assert (status_of(home, path), status_of(home, path, token)) == (401, 200), path
 
 
 def test_application():
@@ -95,6 +97,26 @@ def test_store():
         with servers.Server("coord", settings) as owner, servers.Server("coord", settings) as other:
             for silo in (owner, other):
                 check_access(site, f"10.8.0.254:{silo.port}")
+
+
+def test_certificates():
+    """a server's certificate of the members' authority makes a member only if it has a member's name"""
+    with Site() as site:
+        a, b, *_ = site.machines
+        files = site.folder / "certs"
+        finish(PROGRAM, "cert", files, "a.example", "shop.example")
+
+        def start(machine, name, **more):
+            tls = {"CertificateFile": f"{name}.pem", "KeyFile": f"{name}-key.pem", "CaFile": "ca.pem"}
+            return machine.up("--cluster", PAIR, "--host", "standalone", **more,
+                              **{f"PeerTls:{setting}": files / file for setting, file in tls.items()})
+
+        start(b, "shop.example")
+        start(a, "a.example").await_line("'shop.example', which is not the name of a member")
+        assert not a.says("^ready")
+        a.kill()
+        start(a, "a.example", **{"PeerTls:Names": "shop.example"}).await_ready()
+        b.await_ready()
 
 
 def test_folders():

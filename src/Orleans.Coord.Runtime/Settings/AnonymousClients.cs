@@ -33,7 +33,8 @@ internal static class AnonymousClients
                 + "znodes that no access control list protects. Say where such clients may come from, with "
                 + (isInApplication ? "Settings[\"AllowAnonymous\"]" : "--allow or Coord:AllowAnonymous")
                 + ": networks such as 10.0.0.0/8, any, or none for this machine only. Or require a login, with "
-                + "Coord:RequireAuth=sasl or with clients' certificates (Coord:ClientTls).");
+                + "Coord:RequireAuth=sasl or with clients' certificates (Coord:ClientTls)."
+                + (settings.RequireAuth.Length > 0 ? " Any client passes the schemes digest and ip." : ""));
         }
     }
 

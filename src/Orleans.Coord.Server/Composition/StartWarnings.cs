@@ -16,14 +16,6 @@ internal static partial class StartWarnings
             SiloLog.OpenPort(log, warning);
         }
 
-        if (settings.RequireAuth.Split(',').Any(static scheme => scheme.Trim() is "digest" or "ip"))
-        {
-            SiloLog.OpenPort(
-                log,
-                "Coord:RequireAuth keeps nobody out, because any client passes digest and ip. Require SASL or "
-                + "certificates instead.");
-        }
-
         if ((silo.HasOwnOrleans || silo.HasTableInTree) && ListenAddress.IsWildcard(ListenAddress.ForSilos(settings)))
         {
             ForeignAddress(log, settings.SiloAddress);

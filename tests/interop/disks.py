@@ -82,6 +82,7 @@ def test_large_lists():
     """Short requests cannot make a tree whose snapshot does not fit."""
     with on_disks(100) as [member]:
         client = zkwire.Client(member.port)
+        empty_tree = set(member.data.glob("*.snap"))
         client.send(hostile.auth(b"u" * 10_000 + b":secret"))
         assert client.receive_reply().error == zkwire.OK
         for number in range(3000):
@@ -92,7 +93,7 @@ def test_large_lists():
             if reply.error != zkwire.OK:
                 break
         assert reply.error == SYSTEM_ERROR, reply.error
-        suite.eventually(lambda: any(member.data.glob("*.snap")), "a snapshot fits")
+        suite.eventually(lambda: set(member.data.glob("*.snap")) - empty_tree, "a snapshot fits")
         return f"refused after {number} znodes"
 
 

@@ -13,6 +13,7 @@ internal sealed class Trial
 {
     // For what is no promise, such as the first start, on a machine that may be busy.
     private static readonly TimeSpan _deadline = TimeSpan.FromMinutes(3);
+    private static readonly TimeSpan _reconnecting = TimeSpan.FromSeconds(3);
 
     private readonly Options _options;
     private readonly Ensemble _ensemble;
@@ -143,7 +144,8 @@ internal sealed class Trial
 
         long end = _loadEnded ?? Run.Now;
         await File.WriteAllLinesAsync(Path.Combine(_options.Logs, "witness.log"), _ensemble.Holds.Lines());
-        _ensemble.Holds.Check().Concat(_service.Check(end)).Concat(_ensemble.Bystanders.Check())
+        _ensemble.Holds.Check().Concat(_service.Check(end))
+            .Concat(_options.IsMachineBusy ? [] : _ensemble.Bystanders.Check())
             .Concat(_ensemble.Members.Select(member => member.Complaint).OfType<string>())
             .ToList().ForEach(_run.Report);
 
@@ -259,6 +261,15 @@ internal sealed class Trial
         TimeSpan took = await AwaitAsync(() => LackingAsync(since), _options.Recovery, after);
         _longestRecovery = took > _longestRecovery ? took : _longestRecovery;
         Say($"  all serves after {took.TotalSeconds:0.0} s");
+        if (_options is { HasHolders: true, IsMachineBusy: false } && !_cluster.IsTreeFull)
+        {
+            // A holder whose silo has only just returned may still lose its session. The next fault is not to blame.
+            await Task.Delay(_reconnecting);
+            long settled = Run.Now;
+            await AwaitAsync(
+                () => Task.FromResult<string[]>([.. _ensemble.Holds.Unheld(settled).Select(one => $"{one} is free")]),
+                _options.Recovery, after);
+        }
     }
 
     // While the default tree is full, it owes its clients no write, and is rightly called unhealthy.

@@ -47,7 +47,7 @@ internal sealed class SiloFaults(Options options, Ensemble ensemble, Grid grid)
             long begun = Run.Now;
 
             // An owner that only the store hears stays the owner, and the other silos' holders cannot reach it.
-            if (!options.IsMachineBusy && !(ensemble.Store is not null && name == "leader-without-peers"))
+            if (ensemble.Store is null || name != "leader-without-peers")
             {
                 ensemble.Bystanders.Spare(
                     ensemble.Members.Except([silo]).Select(other => other.Id), Keeps.Process | Keeps.Lock,

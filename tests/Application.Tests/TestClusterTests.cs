@@ -65,7 +65,8 @@ public sealed class TestClusterTests
 
     private void ConfigureAsInProduction(ISiloBuilder silo)
     {
-        silo.UseCoordCluster("a.example,b.example,c.example", "ensemble.key", "data").AddCoordSingleton<FeedGrain>();
+        silo.UseCoordCluster("a.example,b.example,c.example", "ensemble.key", "/var/lib/shop/coord")
+            .AddCoordSingleton<FeedGrain>();
         silo.Services.AddSingleton(_runs).AddSingleton(_job).AddCoordJob<CountingJob>("* * * * * *");
     }
 

@@ -29,7 +29,7 @@ internal static partial class LifelineWatcher
         PipeReader input = connection.Transport.Input;
         ReadOnlySequence<byte> first = (await input.ReadAtLeastAsync(Lifelines.Greeting.Length)).Buffer;
         bool isLifeline = new SequenceReader<byte>(first).IsNext(Lifelines.Greeting);
-        input.AdvanceTo(isLifeline ? first.End : first.Start);
+        input.AdvanceTo(first.GetPosition(isLifeline ? Lifelines.Greeting.Length : 0));
         if (!isLifeline)
         {
             await next(connection);

@@ -51,6 +51,16 @@ public sealed class OwnerClockTests
         Assert.Equal(0, _clock.AheadMs(At(50, Wrong)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_log_does_not_follow_a_clock_that_alone_has_gone_back(bool isThirdSiloSilent)
+    {
+        _clock.Correct(At(0, 0));
+        _clock.Compare(isThirdSiloSilent ? [True + 20, 0] : [True + 20], At(20, -Wrong));
+        Assert.Equal(True + 30, _clock.Correct(At(30, -Wrong)).WallMs);
+    }
+
     [Fact]
     public void A_clock_that_is_set_right_takes_over_without_a_jump()
     {

@@ -57,16 +57,19 @@ internal sealed class OwnerClock
         now.WallMs - KnownMs(now) is long aheadMs && Math.Abs(aheadMs) > GroupClock.ToleratedMs ? aheadMs : 0;
 
     /// <summary>
-    /// Lets the log follow a jump of the owner's wall clock if the middle clock has jumped too. That is so after the
+    /// Lets the log follow a jump of the owner's wall clock if most silos' clocks agree with it. That is so after the
     /// machines have slept, because their monotonic clocks stood still meanwhile.
     /// </summary>
     /// <param name="wallsMs">The wall clocks of all other running silos.</param>
     /// <param name="now">This silo's clocks.</param>
     public void Compare(IEnumerable<long> wallsMs, in TurnTime now)
     {
+        // Half of them are too few. A clock that went back alone would end leases early when it is set right again.
+        long ownMs = now.WallMs;
+        int lead = 1 + wallsMs.Sum(wallMs => Math.Abs(wallMs - ownMs) <= GroupClock.ToleratedMs ? 1 : -1);
         lock (_gate)
         {
-            if (_hasSetTime && Math.Abs(Middle(wallsMs, now) - now.WallMs) <= GroupClock.ToleratedMs)
+            if (_hasSetTime && lead > 0)
             {
                 _baseMs = now.WallMs - now.MonotonicMs;
             }

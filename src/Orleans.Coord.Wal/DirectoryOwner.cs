@@ -97,13 +97,22 @@ public static class DirectoryOwner
     }
 
     /// <summary>Empties a closed directory that has nothing from a leader. Its next start is a first one.</summary>
+    /// <param name="directory">Its path. If that leads to other data by now, they stay.</param>
+    /// <param name="disk">The disk.</param>
+    /// <param name="incarnation">The incarnation of the directory that was found empty.</param>
     /// <exception cref="StorageException">A file cannot be deleted.</exception>
-    internal static void Release(string directory, IDisk disk)
+    internal static void Release(string directory, IDisk disk, ulong incarnation)
     {
         try
         {
-            // VOTERS goes last. Until then, the directory starts as the member that it was.
             string[] found = [.. disk.List(directory)];
+            if (Manifest.Read(disk, directory)?.Incarnation != incarnation)
+            {
+                // The member's real disk may have been mounted meanwhile.
+                return;
+            }
+
+            // VOTERS goes last. Until then, the directory starts as the member that it was.
             string[] names =
             [
                 .. found.Where(static name =>

@@ -49,6 +49,29 @@ public sealed class DirectoryOwnerTests : IDisposable
         Assert.Contains("MEMBER", e.Message, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_release_spares_a_disk_that_was_mounted_in_the_place_of_the_empty_directory(bool isMounted)
+    {
+        (string empty, string mounted) = (Path.Combine(_folder, "empty"), Path.Combine(_folder, "mounted"));
+        ulong incarnation = Make(empty);
+        Make(mounted);
+        string found = isMounted ? mounted : empty;
+        string[] before = Directory.GetFiles(found);
+
+        DirectoryOwner.Release(found, new NativeDisk(), incarnation);
+
+        Assert.Equal(isMounted, DataDirectory.Exists(found));
+        Assert.Equal(isMounted, before.All(File.Exists));
+
+        static ulong Make(string path)
+        {
+            using var directory = DataDirectory.Open(path, new WalOptions { OwnThreads = false }, new NativeDisk());
+            return directory.Incarnation;
+        }
+    }
+
     private void Settle(byte member, string ensemble) =>
         DirectoryOwner.Settle(_folder, new NativeDisk(), new ReplicaId(member), ensemble);
 }

@@ -64,7 +64,8 @@ internal sealed class DiskLog(SiloDescription description, SiloOrleans? orleans,
         {
             serving.Ignore();
             await DisposeAsync();
-            Wal.DirectoryOwner.Release(description.Storage!.Path, description.Storage.Disk);
+            Wal.DirectoryOwner.Release(
+                description.Storage!.Path, description.Storage.Disk, _root.Replica.Directory.Incarnation);
             throw new StartupException(
                 "This silo began with an empty directory while no member with data answered. Now one does, and its "
                 + "group has begun already. If this silo's disk is not mounted, mount it. Otherwise start this silo "

@@ -40,7 +40,8 @@ internal sealed record Options(string Silo, string Folder)
         "usage: coord-chaos SILO.dll FOLDER [--shape standalone|program|application|store] [--application PROGRAM.dll] "
         + "[--members N] [--further N] [--namespaces N] [--seconds N] [--recovery SECONDS] [--seed N] "
         + "[--faults NAME,NAME] [--links namespaces|proxies] [--trial chaos|soak|promises] [--logs FOLDER] "
-        + "[--stock-client PROGRAM] [--holders PROGRAM.dll] [--stock-holders PROGRAM] [--machine quiet|busy]";
+        + "[--stock-client PROGRAM] [--holders PROGRAM.dll] [--stock-holders PROGRAM] [--machine quiet|busy] "
+        + "[--postgres-tables SCRIPT]";
 
     public Shape Shape { get; init; }
 
@@ -55,6 +56,9 @@ internal sealed record Options(string Silo, string Folder)
 
     /// <summary>The program that runs kazoo's holders.</summary>
     public string StockHolders { get; init; } = "";
+
+    /// <summary>The script that makes Orleans' tables, if the store is a PostgreSQL; null for a Redis.</summary>
+    public string? PostgresTables { get; init; }
 
     /// <summary>Whether other work may starve the silos, so that a healthy holder may lose its session.</summary>
     public bool IsMachineBusy { get; init; }
@@ -129,6 +133,7 @@ internal sealed record Options(string Silo, string Folder)
                 "--trial" when Enum.TryParse(value, ignoreCase: true, out Purpose it) => options with { Purpose = it },
                 "--holders" => options with { Holders = value },
                 "--stock-holders" => options with { StockHolders = value },
+                "--postgres-tables" => options with { PostgresTables = value },
                 "--machine" when value is "quiet" or "busy" => options with { IsMachineBusy = value == "busy" },
                 _ => throw new FormatException(Usage),
             };

@@ -2,7 +2,7 @@
 """Silos as processes under load and random faults. Every promise is checked (tests/Orleans.Coord.Chaos).
 
 The shapes are `standalone` (ensembles of 3 and 5), `program` (`coord up --cluster`, and silos that join),
-`application` (`UseCoordCluster`, with further silos) and `store` (an application with the log in its Redis). What
+`application` (`UseCoordCluster`, with further silos) and `store` (an application with the log in its database). What
 happened, and each silo's log, stay in artifacts/chaos.
 """
 
@@ -54,6 +54,9 @@ def run(options, shape, members, links):
         given |= {"namespaces": 0 if shape == "store" else options.namespaces,
                   "stock-client": STOCK_CLIENT, "stock-holders": STOCK_HOLDERS,
                   "holders": servers.REPOSITORY / APPLICATION, "machine": "busy" if options.busy else "quiet"}
+    if shape == "store" and options.store == "postgres":
+        tools.need("psql")
+        given["postgres-tables"] = Path(__file__).resolve().with_name("orleans_storage.sql")
     if shape == "application":
         given["further"] = max(0, members - 4) if options.further is None else options.further
     with tempfile.TemporaryDirectory(prefix="chaos-") as folder, open(logs / "run.log", "w") as log:
@@ -87,6 +90,8 @@ def test_of(options, shape, members, links):
 def main():
     parser = suite.arguments(__doc__)
     parser.add_argument("--shape", choices=list(PROGRAMS), default="standalone")
+    parser.add_argument("--store", choices=["postgres", "redis"], default="postgres",
+                        help="of the shape `store`; only PostgreSQL has dark connections, a full pool and a standby")
     parser.add_argument("--seconds", type=int, default=12, help="for how long new faults begin")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--faults", default="", help="only these, separated by commas")

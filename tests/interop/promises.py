@@ -38,7 +38,7 @@ if __name__ == "__main__":
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--binaries", type=lambda text: Path(text).resolve(), metavar="CHECKOUT",
                         help="run the silos of another checkout that is built")
-    parser.set_defaults(trial="promises", seconds=0, namespaces=0, further=0, recovery=180)
+    parser.set_defaults(trial="promises", seconds=0, namespaces=0, further=0, recovery=180, store="redis")
     options = parser.parse_args()
     if not options.long and not options.faults:
         options.faults, options.busy = "leader-without-storage", True

@@ -29,6 +29,7 @@ internal sealed class Nemesis
             .. options.IsCluster && ensemble.Store is null ? surroundings.OfProxies : [],
             .. options.Shape == Shape.Application ? [surroundings.BlockedPool] : Array.Empty<Fault>(),
             .. ensemble.Store is { } store ? new StoreFaults(ensemble, store).All : [],
+            .. ensemble.Store is PostgresServer database ? new PoolFaults(ensemble, database).All : [],
         ];
         string[] names = [.. all.Select(fault => fault.Name)];
         if (options.Faults?.Except(names).FirstOrDefault() is { } unknown)

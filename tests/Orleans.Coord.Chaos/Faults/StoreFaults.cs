@@ -5,7 +5,7 @@ using Orleans.Coord.Chaos.Load;
 namespace Orleans.Coord.Chaos.Faults;
 
 /// <summary>Faults of the store that holds the log, and of the silo that owns the log.</summary>
-internal sealed class StoreFaults(Ensemble ensemble, RedisServer store)
+internal sealed class StoreFaults(Ensemble ensemble, IStoreServer store)
 {
     public IEnumerable<Fault> All =>
     [

@@ -20,7 +20,7 @@ internal sealed class Ensemble
         if (hasStore)
         {
             // Orleans' membership has a server of its own, because Orleans starts no silo without it.
-            (Store, _clustering) = SiloCommand.RedisServers(options, Network);
+            (Store, _clustering) = SiloCommand.Servers(options, Network);
             Store.Start();
             _clustering.Start();
         }
@@ -35,7 +35,7 @@ internal sealed class Ensemble
     public Network Network { get; }
 
     /// <summary>The application's grain storage, if the log is in it.</summary>
-    public RedisServer? Store { get; }
+    public IStoreServer? Store { get; }
 
     public Bystanders Bystanders { get; } = new();
 

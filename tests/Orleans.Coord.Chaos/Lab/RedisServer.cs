@@ -6,7 +6,7 @@ namespace Orleans.Coord.Chaos.Lab;
 /// <param name="host">The number of the host.</param>
 /// <param name="options">The run.</param>
 /// <param name="network">The hosts.</param>
-internal sealed class RedisServer(int host, Options options, Network network)
+internal sealed class RedisServer(int host, Options options, Network network) : IStoreServer
 {
     private const int Port = 6379;
 
@@ -15,12 +15,13 @@ internal sealed class RedisServer(int host, Options options, Network network)
 
     public int Host => host;
 
+    public string Kind => "redis";
+
     /// <summary>The connection string of a client that waits for the server instead of failing its start.</summary>
     public string ConnectionString => $"{network.ClientAddress(host).Host}:{Port},abortConnect=false";
 
     private string Folder => Path.Combine(options.Folder, $"redis{host}");
 
-    /// <summary>Starts it, or lets it go on if it is frozen.</summary>
     public void Start()
     {
         lock (_gate)
@@ -54,7 +55,6 @@ internal sealed class RedisServer(int host, Options options, Network network)
         }
     }
 
-    /// <summary>Kills it, and deletes its data.</summary>
     public void Wipe()
     {
         Kill();

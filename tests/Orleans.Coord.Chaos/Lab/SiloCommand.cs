@@ -14,8 +14,11 @@ internal static class SiloCommand
     public static string KeyFile(Options options) => Path.Combine(options.Folder, "ensemble.key");
 
     /// <summary>The servers of an application that keeps the log in its store. Their hosts follow the silos'.</summary>
-    public static (RedisServer Store, RedisServer Clustering) RedisServers(Options options, Network network) =>
-        (new(options.Members + 1, options, network), new(options.Members + 2, options, network));
+    public static (IStoreServer Store, RedisServer Clustering) Servers(Options options, Network network) => (
+        options.PostgresTables is null
+            ? new RedisServer(options.Members + 1, options, network)
+            : new PostgresServer(options.Members + 1, options, network),
+        new(options.Members + 2, options, network));
 
     public static ProcessStartInfo Of(Member member, Options options, Network network)
     {
@@ -66,9 +69,9 @@ internal static class SiloCommand
             ],
             Shape.Store =>
             [
-                options.Application, "store=redis",
-                $"connection={RedisServers(options, network).Store.ConnectionString}",
-                $"clustering={RedisServers(options, network).Clustering.ConnectionString}", $"silo={member.Id}",
+                options.Application, $"store={Servers(options, network).Store.Kind}",
+                $"connection={Servers(options, network).Store.ConnectionString}",
+                $"clustering={Servers(options, network).Clustering.ConnectionString}", $"silo={member.Id}",
                 $"address={member.Host}", $"port={NamespaceNetwork.SiloPort}", $"healthPort={Member.AdminPort}",
                 $"clientPort={network.ClientAddress(member.Id).Port}", "set:TickTimeMs=1000",
                 $"holders={options.HasHolders}",

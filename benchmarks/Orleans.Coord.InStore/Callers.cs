@@ -28,6 +28,18 @@ internal sealed class Callers(Func<string, Acquire> lockOf)
         return counts.Sum() / clock.Elapsed.TotalSeconds;
     }
 
+    /// <summary>Lets one caller have so many locks, and returns that number.</summary>
+    public async Task<double> GrantAsync(int count)
+    {
+        Acquire acquire = lockOf("counted");
+        for (int i = 0; i < count; i++)
+        {
+            await (await acquire()).DisposeAsync();
+        }
+
+        return count;
+    }
+
     /// <summary>Returns the longest time in seconds that one caller got no lock. The last wait counts whole.</summary>
     public async Task<double> LongestPauseAsync(TimeSpan time)
     {

@@ -2,6 +2,7 @@
 //   hold                    takes a lock and keeps it, so that it has a session
 //   owns                    1 if this silo owns the log in the store
 //   rate CALLERS SECONDS    the locks a second
+//   grants COUNT            takes so many locks, one after the other
 //   pause SECONDS           the longest time without a lock
 using System.Globalization;
 using System.Net;
@@ -26,7 +27,7 @@ switch (args)
             .ConfigureEndpoints(IPAddress.Loopback, Number(port), gatewayPort: 0)
             .UseRedisClustering(clustering => clustering.ConfigurationOptions = ConfigurationOptions.Parse(redis))
             .AddAdoNetGrainStorage("coord", (AdoNetGrainStorageOptions store) =>
-                (store.Invariant, store.ConnectionString, store.DeleteStateOnClear) = ("Npgsql", database, true))
+                (store.Invariant, store.ConnectionString) = ("Npgsql", database))
             .AddCoord(coord =>
                 (coord.GrainStorage, coord.ClientPort) = ("coord", clientPort is [var one] ? Number(one) : null)));
         builder.Services.AddHealthChecks().AddCoordOwner();
@@ -65,6 +66,7 @@ while (Console.ReadLine() is { } line)
         ["owns"] => await OwnsAsync() ? 1 : 0,
         ["rate", string count, string seconds] =>
             await callers.RateAsync(Number(count), TimeSpan.FromSeconds(Number(seconds))),
+        ["grants", string count] => await callers.GrantAsync(Number(count)),
         ["pause", string seconds] => await callers.LongestPauseAsync(TimeSpan.FromSeconds(Number(seconds))),
         _ => throw new FormatException($"There is no command '{line}'."),
     };

@@ -185,6 +185,28 @@ public sealed class StoreSizeTests
     }
 
     [Fact]
+    public async Task A_grant_and_its_release_write_less_than_3_KiB()
+    {
+        const int Grants = 500;
+        var store = new SharedStore();
+        await using var cluster = new StoreCluster(store);
+        InProcessSiloHandle silo = await cluster.StartAsync();
+        await StoreClusterTests.NextTokenAsync(silo);
+        long written = 0;
+        store.Refuses = bytes =>
+        {
+            Interlocked.Add(ref written, bytes);
+            return null;
+        };
+        for (int i = 0; i < Grants; i++)
+        {
+            await StoreClusterTests.NextTokenAsync(silo);
+        }
+
+        Assert.InRange(written / Grants, 1, 3 << 10);
+    }
+
+    [Fact]
     public async Task Each_record_fits_into_the_BLOB_of_MySQL()
     {
         var store = new SharedStore

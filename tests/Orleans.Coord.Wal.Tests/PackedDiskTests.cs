@@ -88,6 +88,24 @@ public sealed class PackedDiskTests
     }
 
     [Fact]
+    public void The_head_of_an_idle_log_loses_its_patches()
+    {
+        using RecordDisk disk = Claim();
+        var log = (RecordFile)disk.Create("/log-000000000001.wal");
+        byte[] noise = System.Security.Cryptography.RandomNumberGenerator.GetBytes(1000);
+        log.Write(0, noise);
+        log.Sync();
+        Assert.InRange(MovingHead.Read(_records)!.Value.Bytes.Length, 1000, 1500);
+        Enumerable.Range(0, 10).ToList().ForEach(_ => log.Touch());
+        Assert.InRange(MovingHead.Read(_records)!.Value.Bytes.Length, 1, 500);
+
+        using RecordDisk next = Claim();
+        byte[] read = new byte[noise.Length];
+        next.Open("/log-000000000001.wal").Read(0, read);
+        Assert.Equal(noise, read);
+    }
+
+    [Fact]
     public void A_reader_of_a_deleted_file_never_gets_the_bytes_of_another()
     {
         Put(Claim(), "/f", 1);

@@ -13,7 +13,10 @@ internal sealed class RecordFile(RecordDisk disk, string path, bool hasSmallBloc
     private const int ReadAhead = 15;
 
     // Each sync writes all patches again. More of them would cost more bytes, and fewer would cost more round trips.
-    private const int MostPatches = 12;
+    private const int MostPatches = 8;
+
+    // After so many heads without a change of this file, a block costs less than its patches in each further head.
+    private const int QuietHeads = 8;
 
     private readonly SortedDictionary<long, BlockId> _sealed = [];
 
@@ -25,6 +28,7 @@ internal sealed class RecordFile(RecordDisk disk, string path, bool hasSmallBloc
     private int _patchBytes;
     private bool _mustSeal;
     private long _length;
+    private long _syncedAt;
 
     /// <inheritdoc/>
     public long Length
@@ -80,7 +84,11 @@ internal sealed class RecordFile(RecordDisk disk, string path, bool hasSmallBloc
     }
 
     /// <inheritdoc/>
-    public void Sync() => disk.Sync(this);
+    public void Sync()
+    {
+        disk.Sync(this);
+        _syncedAt = disk.Written?.Sequence ?? 0;
+    }
 
     /// <summary>Takes the file's newest bytes out of the head, where each later sync would write them again.</summary>
     public void ReleaseWriters()
@@ -124,7 +132,15 @@ internal sealed class RecordFile(RecordDisk disk, string path, bool hasSmallBloc
     }
 
     /// <inheritdoc cref="RecordDisk.Touch"/>
-    internal void Touch() => disk.Touch();
+    internal void Touch()
+    {
+        if (disk.Written?.Sequence > _syncedAt + QuietHeads)
+        {
+            ReleaseWriters();
+        }
+
+        disk.Touch();
+    }
 
     /// <summary>The blocks that a sync must write before the head can name them. Empty if patches suffice.</summary>
     internal IEnumerable<(long Block, byte[] Content)> ToSeal()

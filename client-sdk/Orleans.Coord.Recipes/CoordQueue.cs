@@ -25,6 +25,8 @@ public sealed class CoordQueue : ICoordQueue
     private readonly SortedChildren _entryNames;
     private readonly SortedChildren _takenNames;
     private readonly SortedChildren _delayedNames;
+    private readonly ClaimRace _race;
+    private int _claiming;
 
     /// <summary>Prepares a queue. Sends nothing yet.</summary>
     /// <param name="client">The session to use.</param>
@@ -77,6 +79,7 @@ public sealed class CoordQueue : ICoordQueue
         _entryNames = new(_entries, Comparer<string>.Create(CompareEntries));
         _takenNames = new(_taken, StringComparer.Ordinal);
         _delayedNames = new(_delayed, StringComparer.Ordinal);
+        _race = new(_entries, _taken);
     }
 
     /// <summary>The parent of the queue's znodes.</summary>
@@ -218,26 +221,29 @@ public sealed class CoordQueue : ICoordQueue
 
         try
         {
-            while (true)
+            while (wait.MayWait)
             {
-                Watched<ZnodeChildren?> entries =
-                    await client.ListAndWatchAsync(_entries, cancellationToken).ConfigureAwait(false);
-                Watched<ZnodeChildren?> taken =
-                    await client.ListAndWatchAsync(_taken, cancellationToken).ConfigureAwait(false);
-                Watched<ZnodeChildren?> delayed =
-                    await client.ListAndWatchAsync(_delayed, cancellationToken).ConfigureAwait(false);
-                QueueItem? item = await TakeFirstAsync(client, cancellationToken).ConfigureAwait(false);
-                if (item is not null || !wait.MayWait)
+                Watched<ImmutableSortedSet<string>?>[] lists = await Task.WhenAll(
+                    _delayedNames.WatchAsync(client, cancellationToken),
+                    _entryNames.WatchAsync(client, cancellationToken),
+                    _takenNames.WatchAsync(client, cancellationToken)).ConfigureAwait(false);
+                // An event comes before any newer answer. So while there is none, the lists are of one moment.
+                Task<QueueItem?> taking = Array.Exists(lists, static list => list.Changed.IsCompleted)
+                    ? TakeFirstAsync(client, cancellationToken)
+                    : TakeFirstAsync(client, lists[0].Value, lists[1].Value, lists[2].Value, cancellationToken);
+                if (await taking.ConfigureAwait(false) is { } item)
                 {
                     return item;
                 }
 
                 using var done = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-                Task due = Delayed(client).WaitForNextAsync(delayed.Value?.Names ?? [], done.Token);
-                await wait.UntilAsync(Task.WhenAny(entries.Changed, taken.Changed, delayed.Changed, due))
+                Task due = Delayed(client).WaitForNextAsync(lists[0].Value ?? [], done.Token);
+                await wait.UntilAsync(Task.WhenAny(lists[0].Changed, lists[1].Changed, lists[2].Changed, due))
                     .ConfigureAwait(false);
                 await done.CancelAsync().ConfigureAwait(false);
             }
+
+            return await TakeFirstAsync(client, cancellationToken).ConfigureAwait(false);
         }
         finally
         {
@@ -247,19 +253,22 @@ public sealed class CoordQueue : ICoordQueue
 
     private async Task<QueueItem?> TakeFirstAsync(ICoordClient client, CancellationToken cancellationToken)
     {
-        Task<ImmutableSortedSet<string>?> waiting = _delayedNames.ReadAsync(client, cancellationToken);
-        waiting.Forget();
-        Task<ImmutableSortedSet<string>?> listing = _entryNames.ReadAsync(client, cancellationToken);
-        listing.Forget();
-        ImmutableSortedSet<string>? taken =
-            await _takenNames.ReadAsync(client, cancellationToken).ConfigureAwait(false);
+        ImmutableSortedSet<string>?[] lists = await Task.WhenAll(
+            _delayedNames.ReadAsync(client, cancellationToken),
+            _entryNames.ReadAsync(client, cancellationToken),
+            _takenNames.ReadAsync(client, cancellationToken)).ConfigureAwait(false);
+        return await TakeFirstAsync(client, lists[0], lists[1], lists[2], cancellationToken).ConfigureAwait(false);
+    }
+
+    private async Task<QueueItem?> TakeFirstAsync(
+        ICoordClient client, ImmutableSortedSet<string>? delayed, ImmutableSortedSet<string>? entries,
+        ImmutableSortedSet<string>? taken, CancellationToken cancellationToken)
+    {
         if (taken is null)
         {
             await client.EnsureAsync(_taken, cancellationToken).ConfigureAwait(false);
         }
 
-        ImmutableSortedSet<string>? delayed = await waiting.ConfigureAwait(false);
-        ImmutableSortedSet<string>? entries = await listing.ConfigureAwait(false);
         bool hasOthers = (entries?.Count ?? 0) > (taken?.Count ?? 0);
         (bool hasMoved, CoordException? refusal) = await Delayed(client)
             .MoveDueAsync(delayed ?? [], hasOthers, cancellationToken).ConfigureAwait(false);
@@ -270,9 +279,11 @@ public sealed class CoordQueue : ICoordQueue
 
         // Consumers of one session see the same first entry. Each goes on to one that no other is claiming.
         List<Task> others = [];
-        foreach (string name in (entries ?? []).Where(name => taken?.Contains(name) != true))
+        HashSet<string> tried = [];
+        foreach (string name in (entries ?? []).Where(IsFree))
         {
-            if (!SharedStep.TryStart(client, Paths.Join(_taken, name), () => ClaimAsync(client, name), out Task claim))
+            if (!SharedStep.TryStart(
+                client, Paths.Join(_taken, name), () => ClaimFirstAsync(client, FreeFrom(name), tried), out Task claim))
             {
                 others.Add(claim);
                 continue;
@@ -299,6 +310,14 @@ public sealed class CoordQueue : ICoordQueue
         await Task.WhenAll(others).WaitAsync(cancellationToken).ConfigureAwait(false);
         // A bad entry must not block the others, but it must not stay unnoticed either.
         return refusal is null ? null : throw refusal;
+
+        bool IsFree(string name) => taken?.Contains(name) != true && !tried.Contains(name);
+
+        IEnumerable<string> FreeFrom(string first)
+        {
+            int start = entries!.IndexOf(first);
+            return Enumerable.Range(start, entries.Count - start).Select(index => entries[index]).Where(IsFree);
+        }
     }
 
     // By priority, then by age. After 2^31 entries the server's number overflows, and the names no longer show the age.
@@ -312,8 +331,58 @@ public sealed class CoordQueue : ICoordQueue
             && int.TryParse(name.AsSpan(PrefixLength), CultureInfo.InvariantCulture, out int number) ? number : 0;
     }
 
+    // Tries the first of these entries, or the first few if consumers of other sessions keep winning. Consumers of this
+    // object that claim at the same time are at different entries already, and would only take each other's.
+    private async Task<ClaimedItem?> ClaimFirstAsync(
+        ICoordClient client, IEnumerable<string> free, HashSet<string> tried)
+    {
+        bool races = Interlocked.Increment(ref _claiming) == 1 && client.HasKnownOutcomes;
+        try
+        {
+            string[] names = [.. free.Take(races ? _race.Width : 1)];
+            if (names.Length > 1
+                && await _race.TryReserveAsync(client, names, tried).ConfigureAwait(false) is { } reserved)
+            {
+                return await ClaimReservedAsync(client, reserved).ConfigureAwait(false);
+            }
+
+            if (tried.Contains(names[0]))
+            {
+                return null;
+            }
+
+            ClaimedItem? item = await ClaimAsync(client, names[0], reserved: null).ConfigureAwait(false);
+            if (races)
+            {
+                _race.Note(passed: item is null ? null : 0);
+            }
+
+            return item;
+        }
+        finally
+        {
+            Interlocked.Decrement(ref _claiming);
+        }
+    }
+
+    private async Task<ClaimedItem?> ClaimReservedAsync(ICoordClient client, ClaimRace.Reservation reserved)
+    {
+        ClaimedItem? item = null;
+        try
+        {
+            return item = await ClaimAsync(client, reserved.Name, reserved).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (item is null)
+            {
+                await reserved.UndoAsync(client).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
     // The claim writes the entry's data again, so that the entry's version counts the attempts, also those that crash.
-    private async Task<ClaimedItem?> ClaimAsync(ICoordClient client, string name)
+    private async Task<ClaimedItem?> ClaimAsync(ICoordClient client, string name, ClaimRace.Reservation? reserved)
     {
         string entry = Paths.Join(_entries, name);
         string claim = Paths.Join(_taken, name);
@@ -332,11 +401,18 @@ public sealed class CoordQueue : ICoordQueue
             {
                 node = await OwnNode.TryCommitAsync(client, claim, id, () =>
                 {
-                    CoordTransaction claiming = client.CreateTransaction().Create(claim, id, CreateMode.Ephemeral);
+                    CoordTransaction claiming = client.CreateTransaction();
+                    reserved?.EndIn(claiming);
+                    claiming.Create(claim, id, CreateMode.Ephemeral);
                     return counts
                         ? claiming.IfCreatedAt(entry, read.Stat.Czxid).Set(entry, read.Data, read.Stat.Version)
                         : claiming.IfCreatedAt(entry, read.Stat.Czxid).Check(entry);
                 }).ConfigureAwait(false);
+            }
+            catch (TransactionFailedException e) when (reserved is not null && e.FailedIndex == 0)
+            {
+                // Somebody has deleted the reservation, and another consumer may have the entry by now.
+                return null;
             }
             catch (TransactionFailedException e) when (e.Code == CoordErrorCode.BadVersion)
             {

@@ -64,11 +64,11 @@ internal sealed class DelayedEntries(ICoordClient client, string path, string en
         return (any, refusal);
     }
 
-    /// <summary>Waits until the first of these entries is due; for ever if there is none.</summary>
+    /// <summary>Waits until the first of these entries, in order, is due; for ever if there is none.</summary>
     public Task WaitForNextAsync(IEnumerable<string> names, CancellationToken cancellationToken)
     {
         long next = names.Select(static name => TryParse(name, out long dueMs, out _) ? dueMs : long.MaxValue)
-            .DefaultIfEmpty(long.MaxValue).Min();
+            .FirstOrDefault(static dueMs => dueMs != long.MaxValue, long.MaxValue);
         if (next == long.MaxValue)
         {
             return Task.Delay(Timeout.InfiniteTimeSpan, clock, cancellationToken);

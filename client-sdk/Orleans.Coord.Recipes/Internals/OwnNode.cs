@@ -255,6 +255,15 @@ internal static class OwnNode
         }
     }
 
+    /// <summary>Reads a znode that this session may have created, however long the server refuses.</summary>
+    /// <param name="client">The session.</param>
+    /// <param name="path">The znode.</param>
+    /// <param name="unsure">Whether the answer to the write was lost, so that it may still be on its way.</param>
+    public static Task<ZnodeData?> ReadMadeAsync(ICoordClient client, string path, bool unsure) => InsistAsync(
+        client, () => client.InsistAsync(() => unsure
+            ? client.TryGetAsync(path, ReadMode.Linearizable)
+            : client.TryGetAsync(path)));
+
     /// <summary>Deletes the znode that a step has created, if there is one.</summary>
     public static async Task UndoAsync(ICoordClient client, CreatedZnode? node)
     {

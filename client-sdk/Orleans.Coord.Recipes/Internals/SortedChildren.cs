@@ -13,6 +13,7 @@ internal sealed class SortedChildren(string path, IComparer<string> order)
     public const int ShortList = 32;
 
     private volatile Known? _known;
+    private volatile Watch? _watch;
 
     /// <summary>The current names; null if the znode does not exist.</summary>
     public async Task<ImmutableSortedSet<string>?> ReadAsync(ICoordClient client, CancellationToken cancellationToken)
@@ -26,6 +27,20 @@ internal sealed class SortedChildren(string path, IComparer<string> order)
             .ToImmutableSortedSet(order);
         _known = names?.Count > ShortList ? new(client, zxid, names) : null;
         return names;
+    }
+
+    /// <summary>The names, and their next change. It lists them only if the last call's watch has fired.</summary>
+    public async Task<Watched<ImmutableSortedSet<string>?>> WatchAsync(
+        ICoordClient client, CancellationToken cancellationToken)
+    {
+        if (_watch is not { List.Changed.IsCompleted: false } watch || watch.Client != client)
+        {
+            Watched<ZnodeChildren?> list =
+                await client.ListAndWatchAsync(path, cancellationToken).ConfigureAwait(false);
+            _watch = watch = new(client, new(list.Value?.Names.ToImmutableSortedSet(order), list.Changed));
+        }
+
+        return watch.List;
     }
 
     /// <summary>Makes the next call list the children. The history leaves out znodes that cannot be read.</summary>
@@ -55,4 +70,6 @@ internal sealed class SortedChildren(string path, IComparer<string> order)
     }
 
     private sealed record Known(ICoordClient Client, long Zxid, ImmutableSortedSet<string> Names);
+
+    private sealed record Watch(ICoordClient Client, Watched<ImmutableSortedSet<string>?> List);
 }

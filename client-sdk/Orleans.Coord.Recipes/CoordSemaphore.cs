@@ -110,8 +110,17 @@ public sealed class CoordSemaphore : ICoordSemaphore
         var line = new WaitingLine(client, LinePath, _options);
         while (true)
         {
-            await EnsureAsync(client, cancellationToken).ConfigureAwait(false);
-            if (await line.EnterAsync(LockPart.Whole, wait, own => HasRoomAsync(client, own, cancellationToken))
+            // The numbers of holders and waiters say whether it is worth reading the line, which may be long.
+            Task<ZnodeData?> waiters = client.ReadAsync(LinePath, cancellationToken);
+            waiters.Forget();
+            bool mayPass = (await EnsureAsync(client, cancellationToken).ConfigureAwait(false)).NumChildren
+                + ((await waiters.ConfigureAwait(false))?.Stat.NumChildren ?? 0) < Places;
+            bool hasPassed = false;
+            if (await line.EnterAsync(
+                LockPart.Whole, wait,
+                movesOn: own => HasRoomAsync(client, own, inAnyOrder: false, cancellationToken),
+                passes: async own => hasPassed = mayPass
+                    && await HasRoomAsync(client, own, inAnyOrder: true, cancellationToken).ConfigureAwait(false))
                 .ConfigureAwait(false) is not { } turn)
             {
                 return null;
@@ -120,7 +129,7 @@ public sealed class CoordSemaphore : ICoordSemaphore
             CreatedZnode? lease = null;
             try
             {
-                if (!await WaitForPlaceAsync(client, wait).ConfigureAwait(false))
+                if (!hasPassed && !await WaitForPlaceAsync(client, wait).ConfigureAwait(false))
                 {
                     return null;
                 }
@@ -148,38 +157,43 @@ public sealed class CoordSemaphore : ICoordSemaphore
     /// Whether this contender and all who come first will find a place without waiting for a holder. One read lists
     /// holders and waiters, so that nobody who moves from the line to a place is counted twice.
     /// </summary>
-    private async Task<bool> HasRoomAsync(ICoordClient client, CreatedZnode own, CancellationToken cancellationToken)
+    /// <remarks>
+    /// If they find one in any order, this contender need not wait for its turn. There are never too many holders then:
+    /// whichever of them joined the line last has counted all the others, as waiters or as holders.
+    /// </remarks>
+    private async Task<bool> HasRoomAsync(
+        ICoordClient client, CreatedZnode own, bool inAnyOrder, CancellationToken cancellationToken)
     {
         Crowd crowd = await SharedRead<Crowd>.ReadAsync(client, Path, ListAsync, cancellationToken)
             .ConfigureAwait(false);
-        int taken = crowd.Holders;
+        (int taken, int limit) = (crowd.Holders ?? 0, int.MaxValue);
         foreach (string waiter in crowd.Line)
         {
-            if (taken++ >= (PlacesOf(waiter) ?? crowd.StoredPlaces ?? Places))
+            int places = PlacesOf(waiter) ?? crowd.StoredPlaces ?? Places;
+            limit = inAnyOrder ? Math.Min(limit, places) : places;
+            if (taken++ >= limit)
             {
                 return false;
             }
 
             if (waiter == Paths.NameOf(own.Path))
             {
-                break;
+                return !inAnyOrder || crowd.Holders is not null;
             }
         }
 
-        return true;
+        // Its place is gone, or a read was refused. The wait for its turn finds out.
+        return !inAnyOrder;
 
         async Task<Crowd> ListAsync()
         {
             IReadOnlyList<ReadResult> reads = await client.InsistAsync(() => client.CreateMultiRead()
-                .GetChildren(Path).GetChildren(LinePath).Get(Path).ExecuteAsync(CancellationToken.None))
-                .ConfigureAwait(false);
+                .GetChildren(LinePath).Get(Path).ExecuteAsync(CancellationToken.None)).ConfigureAwait(false);
+            ZnodeData? stored = (reads[1] as DataResult)?.Node;
             return new(
-                (reads[0] as ChildrenResult)?.Names.Count ?? 0,
-                Contender.Order((reads[1] as ChildrenResult)?.Names ?? []),
-                reads[2] is DataResult stored
-                    && int.TryParse(stored.Node.Data.Span, NumberStyles.None, CultureInfo.InvariantCulture, out int n)
-                    ? n
-                    : null);
+                stored?.Stat.NumChildren,
+                Contender.Order((reads[0] as ChildrenResult)?.Names ?? []),
+                int.TryParse(stored?.GetText(), NumberStyles.None, CultureInfo.InvariantCulture, out int n) ? n : null);
         }
     }
 
@@ -192,8 +206,7 @@ public sealed class CoordSemaphore : ICoordSemaphore
     private async Task<bool> WaitForPlaceAsync(ICoordClient client, WaitLimit wait)
     {
         CancellationToken cancellationToken = wait.Token;
-        ZnodeChildren? leases = await client.ListAsync(Path, cancellationToken).ConfigureAwait(false);
-        while (leases?.Names.Count >= Places)
+        while ((await client.ReadAsync(Path, cancellationToken).ConfigureAwait(false))?.Stat.NumChildren >= Places)
         {
             if (!wait.MayWait)
             {
@@ -202,12 +215,12 @@ public sealed class CoordSemaphore : ICoordSemaphore
 
             Watched<ZnodeChildren?> now =
                 await client.ListAndWatchAsync(Path, cancellationToken).ConfigureAwait(false);
-            leases = now.Value;
-            if (leases?.Names.Count >= Places)
+            if ((now.Value?.Names.Count ?? 0) < Places)
             {
-                await wait.UntilAsync(now.Changed).ConfigureAwait(false);
-                leases = await client.ListAsync(Path, cancellationToken).ConfigureAwait(false);
+                break;
             }
+
+            await wait.UntilAsync(now.Changed).ConfigureAwait(false);
         }
 
         return true;
@@ -223,10 +236,15 @@ public sealed class CoordSemaphore : ICoordSemaphore
     }
 
     // The znode gets no number of places, because kazoo would refuse to work with any other.
-    private async Task EnsureAsync(ICoordClient client, CancellationToken cancellationToken)
+    private async Task<Stat> EnsureAsync(ICoordClient client, CancellationToken cancellationToken)
     {
-        while (await client.ReadAsync(Path, cancellationToken).ConfigureAwait(false) is null)
+        while (true)
         {
+            if (await client.ReadAsync(Path, cancellationToken).ConfigureAwait(false) is { } node)
+            {
+                return node.Stat;
+            }
+
             try
             {
                 await OwnNode.EnsureAsync(client, Path, _options.PathMode).WaitAsync(cancellationToken)
@@ -242,5 +260,5 @@ public sealed class CoordSemaphore : ICoordSemaphore
     /// <param name="Holders">How many hold a place.</param>
     /// <param name="Line">The waiters' names, in order.</param>
     /// <param name="StoredPlaces">The number in the semaphore's znode, where kazoo keeps its own.</param>
-    private sealed record Crowd(int Holders, List<string> Line, int? StoredPlaces);
+    private sealed record Crowd(int? Holders, List<string> Line, int? StoredPlaces);
 }

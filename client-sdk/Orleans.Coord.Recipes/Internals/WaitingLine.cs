@@ -44,11 +44,13 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
     /// <param name="wait">How long to wait for others.</param>
     /// <param name="movesOn">Asked when the time is over: whether all who come first will leave without waiting for
     /// anybody. The caller then stays in the line.</param>
+    /// <param name="passes">Asked if others come first: whether the caller may go on without its turn.</param>
     public async Task<CreatedZnode?> EnterAsync(
-        LockPart part, WaitLimit wait, Func<CreatedZnode, Task<bool>>? movesOn = null)
+        LockPart part, WaitLimit wait, Func<CreatedZnode, Task<bool>>? movesOn = null,
+        Func<CreatedZnode, Task<bool>>? passes = null)
     {
         using LineFront front = LineFront.Join(client, path);
-        return (await TakeTurnAsync(part, front, wait, movesOn).ConfigureAwait(false))?.Own;
+        return (await TakeTurnAsync(part, front, wait, movesOn, passes).ConfigureAwait(false))?.Own;
     }
 
     /// <summary>Like <see cref="EnterAsync"/>, with a handle.</summary>
@@ -64,7 +66,7 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
             return null;
         }
 
-        if (await TakeTurnAsync(part, front, wait, movesOn: null).ConfigureAwait(false) is not { } turn)
+        if (await TakeTurnAsync(part, front, wait).ConfigureAwait(false) is not { } turn)
         {
             return null;
         }
@@ -134,7 +136,8 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
     public static bool IsRevoked(ZnodeData node) => node.Data.Span.SequenceEqual(Revoke);
 
     private async Task<Turn?> TakeTurnAsync(
-        LockPart part, LineFront front, WaitLimit wait, Func<CreatedZnode, Task<bool>>? movesOn)
+        LockPart part, LineFront front, WaitLimit wait, Func<CreatedZnode, Task<bool>>? movesOn = null,
+        Func<CreatedZnode, Task<bool>>? passes = null)
     {
         var ahead = new LookAhead(client, path, ServerKnowsNames);
         while (true)
@@ -160,7 +163,9 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
             try
             {
                 var turn = new Turn(client, ahead, own, front, HandsOver(part));
-                granted = await turn.WaitAsync(asked, wait).ConfigureAwait(false);
+                bool hasPassed = passes is not null && asked is not null
+                    && await asked.ConfigureAwait(false) is { Ahead: > 0 } && await passes(own).ConfigureAwait(false);
+                granted = hasPassed ? true : await turn.WaitAsync(asked, wait).ConfigureAwait(false);
                 if (granted == false && movesOn is not null && await movesOn(own).ConfigureAwait(false))
                 {
                     using var patient = new WaitLimit(wait.Token);

@@ -70,6 +70,50 @@ public sealed class SemaphoreTests : RecipeTest
     }
 
     [ServerFact]
+    public async Task With_room_for_all_nobody_waits_for_a_frozen_contender_and_its_place_is_kept()
+    {
+        CoordHandle frozen = await new CoordLock(Client, Line).AcquireAsync();
+        var semaphore = new CoordSemaphore(Client, Path, 3);
+        await using CoordHandle first = await semaphore.AcquireAsync().Soon();
+        await using CoordHandle? second = await semaphore.TryAcquireAsync().Soon();
+        Assert.NotNull(second);
+        Assert.Null(await semaphore.TryAcquireAsync().Soon());
+        await frozen.DisposeAsync();
+        await using CoordHandle third = await semaphore.AcquireAsync().Soon();
+    }
+
+    [ServerFact]
+    public async Task Nobody_passes_a_waiter_that_would_then_find_no_place()
+    {
+        await Client.EnsurePathAsync(Line);
+        CreatedZnode frozen = await Client.CreateAsync($"{Line}/a-of-1__lock__", mode: CreateMode.EphemeralSequential);
+        var semaphore = new CoordSemaphore(Client, Path, 8);
+        Task<CoordHandle> waiting = semaphore.AcquireAsync();
+        await Task.WhenAny(waiting, Task.Delay(200));
+        Assert.False(waiting.IsCompleted);
+        await Client.DeleteAsync(frozen.Path);
+        await using CoordHandle place = await waiting.Soon();
+    }
+
+    [ServerFact]
+    public async Task A_crowd_that_comes_at_once_fills_the_places_and_no_more()
+    {
+        const int Places = 6;
+        CoordClient[] clients = await NewClientsAsync(4);
+        for (int round = 0; round < 10; round++)
+        {
+            using var stop = new CancellationTokenSource();
+            Task<CoordHandle>[] crowd = [.. Enumerable.Range(0, 2 * Places).Select(
+                caller => new CoordSemaphore(clients[caller % 4], $"{Path}{round}", Places).AcquireAsync(stop.Token))];
+            await Eventually.TrueAsync(() => crowd.Count(static one => one.IsCompleted) >= Places, "it is full");
+            await ChildrenAsync($"{Path}{round}-__lock__", Places);
+            await Client.SyncAsync();
+            Assert.Equal(Places, (await Client.GetChildrenAsync($"{Path}{round}")).Names.Count);
+            await stop.CancelAsync();
+        }
+    }
+
+    [ServerFact]
     public async Task Giving_up_leaves_nothing_behind()
     {
         var semaphore = new CoordSemaphore(Client, Path, 1);

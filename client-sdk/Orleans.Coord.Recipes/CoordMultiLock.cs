@@ -1,8 +1,8 @@
 namespace Orleans.Coord.Recipes;
 
 /// <summary>
-/// Several locks held together, or none of them. It takes them in the order of their paths, so two multi-locks with
-/// common locks cannot deadlock. It uses the same znodes as <see cref="CoordLock"/>.
+/// Several locks held together, or none of them. It waits for them in the order of their paths, so two multi-locks
+/// with common locks cannot deadlock. It uses the same znodes as <see cref="CoordLock"/>.
 /// </summary>
 public sealed class CoordMultiLock : ICoordMultiLock
 {
@@ -94,7 +94,13 @@ public sealed class CoordMultiLock : ICoordMultiLock
                 }
 
                 taken.Add(handle);
-                if (taken.Count == Paths.Count && !await AreHeldAsync(client, taken, wait.Token).ConfigureAwait(false))
+                // Two single attempts could each get a part of the rest, and both fail. So those keep to the order.
+                if (taken.Count == 1 && Paths.Count > 2 && wait.MayWait)
+                {
+                    await TryRestAsync(client, taken, wait.Token).ConfigureAwait(false);
+                }
+                else if (taken.Count == Paths.Count
+                    && !await AreHeldAsync(client, taken, wait.Token).ConfigureAwait(false))
                 {
                     // Somebody deleted one while this call waited for a later one. The order allows only a new start.
                     GiveBack(taken);
@@ -111,6 +117,22 @@ public sealed class CoordMultiLock : ICoordMultiLock
                 GiveBack(taken);
             }
         }
+    }
+
+    // Locks are usually free, so one attempt at all the rest saves a round of writes for each. It keeps only those
+    // before the first that it did not get. To wait for that one with a later one in hand could end in a deadlock.
+    private async Task TryRestAsync(ICoordClient client, List<CoordHandle> taken, CancellationToken cancellationToken)
+    {
+        using var once = new WaitLimit(cancellationToken) { IsOver = true };
+        Task<CoordHandle?>[] attempts =
+            [.. Paths.Skip(1).Select(path => new WaitingLine(client, path, _options).HoldAsync(LockPart.Whole, once))];
+        // An error comes again when the caller reaches that lock.
+        await ((Task)Task.WhenAll(attempts)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        CoordHandle?[] handles =
+            Array.ConvertAll(attempts, static attempt => attempt.IsCompletedSuccessfully ? attempt.Result : null);
+        taken.AddRange(handles.TakeWhile(static handle => handle is not null)!);
+        GiveBack([.. handles.SkipWhile(static handle => handle is not null).OfType<CoordHandle>()]);
+        cancellationToken.ThrowIfCancellationRequested();
     }
 
     // The server that granted the last lock has applied every earlier delete, so plain reads are enough.

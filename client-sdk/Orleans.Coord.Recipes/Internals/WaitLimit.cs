@@ -52,7 +52,10 @@ internal sealed class WaitLimit : IDisposable
     public CancellationToken Token { get; }
 
     /// <summary>Whether there is time left to wait for others.</summary>
-    public bool MayWait => _others?.IsCancellationRequested != true;
+    public bool MayWait => !IsOver && _others?.IsCancellationRequested != true;
+
+    /// <summary>Makes it a single attempt that has no time limit of its own for the servers.</summary>
+    public bool IsOver { get; init; }
 
     /// <summary>Refuses a negative time-out.</summary>
     public static TimeSpan Checked(TimeSpan timeout) => timeout >= TimeSpan.Zero || timeout == Timeout.InfiniteTimeSpan

@@ -67,6 +67,43 @@ public sealed class MultiLockTests : RecipeTest
     }
 
     [ServerFact]
+    public async Task It_tries_the_rest_together_but_keeps_no_later_lock_while_it_waits()
+    {
+        await Client.EnsurePathAsync("/l/d");
+        CoordHandle busy = await new CoordLock(Client, "/l/c").AcquireAsync();
+        Task<CoordMultiHandle> waiting =
+            new CoordMultiLock(await NewClientAsync(), ["/l/a", "/l/b", "/l/c", "/l/d"]).AcquireAsync();
+        await Eventually.TrueAsync(async () => (await Client.GetAsync("/l/d")).Stat.Cversion > 0, "it has tried d");
+
+        // The holder of c goes on in the order of the paths.
+        await (await new CoordLock(Client, "/l/d").AcquireAsync().Soon()).DisposeAsync();
+        Assert.Null(await new CoordLock(Client, "/l/b").TryAcquireAsync());
+        await busy.DisposeAsync();
+        await using CoordMultiHandle all = await waiting.Soon();
+        Assert.Equal(["/l/a", "/l/b", "/l/c", "/l/d"], all.Handles.Select(static handle => handle.Path[..4]));
+        Assert.True((await all.CreateGuardedTransaction().TryCommitAsync()).Committed);
+    }
+
+    [ServerFact]
+    public async Task Long_ones_that_overlap_exclude_each_other()
+    {
+        CoordClient[] clients = await NewClientsAsync(4);
+        int inside = 0;
+        await Task.WhenAll(clients.Select(async (client, own) =>
+        {
+            var locks = new CoordMultiLock(client, [$"/l/{own}", "/l/x", "/l/y", "/l/z"]);
+            for (int i = 0; i < 15; i++)
+            {
+                await using CoordMultiHandle handle = await locks.AcquireAsync();
+                Assert.Equal(1, Interlocked.Increment(ref inside));
+                await handle.CreateGuardedTransaction().CommitAsync();
+                Interlocked.Decrement(ref inside);
+            }
+        })).Soon();
+        await ChildrenAsync("/l/z", 0);
+    }
+
+    [ServerFact]
     public async Task Losing_one_is_losing_all()
     {
         await using CoordMultiHandle handle = await new CoordMultiLock(Client, Names).AcquireAsync();

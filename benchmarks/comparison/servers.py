@@ -83,7 +83,7 @@ class Server:
 
     def cpu_seconds(self):
         """User and system time of all processes that serve, so far."""
-        return sum(_cpu_ticks(pid) for pid in self.pids()) / os.sysconf("SC_CLK_TCK")
+        return cpu_seconds(self.pids())
 
     def pin(self, core):
         """Moves all its threads to one core."""
@@ -268,6 +268,11 @@ class SiloEnsemble(Ensemble):
 def _resident_bytes(pid):
     status = Path(f"/proc/{pid}/status").read_text()
     return [int(re.search(rf"{key}:\s+(\d+)", status)[1]) * 1024 for key in ("VmRSS", "VmHWM")]
+
+
+def cpu_seconds(pids: list[int]) -> float:
+    """User and system time of these processes, so far."""
+    return sum(_cpu_ticks(pid) for pid in pids) / os.sysconf("SC_CLK_TCK")
 
 
 def _cpu_ticks(pid):

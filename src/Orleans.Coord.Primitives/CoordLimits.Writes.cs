@@ -1,8 +1,8 @@
 namespace Orleans.Coord;
 
 /// <content>
-/// What one write may do, and what the state may contain. All members must enforce the same values, so these limits
-/// apply from feature level 4 on, and a changed value needs a new level. They are far above normal use.
+/// What one write may do, and what the state may contain. All members must enforce the same values, so a changed
+/// value needs a new feature level. They are far above normal use.
 /// </content>
 public static partial class CoordLimits
 {
@@ -27,16 +27,13 @@ public static partial class CoordLimits
     public const int MaxAclBytes = 64 * 1024;
 
     /// <summary>
-    /// Znodes that one write creates, deletes or sets; 50,000 before feature level 6. From feature level 5 on, a znode
-    /// counts once more for every 16 names of its path, and for every 512 bytes.
+    /// Znodes that one write creates, deletes or sets. A znode counts once more for every 16 names of its path, and for
+    /// every 512 bytes.
     /// </summary>
     [Limit(LimitTopic.Writes, "", "`BADARGUMENTS`, and nothing changes; `NOTEMPTY` from removeRecursive")]
     public const int MaxWriteZnodes = 20_000;
 
-    /// <summary>
-    /// Ephemeral znodes that one entry deletes when a session ends, counted in the same way; 50,000 before feature
-    /// level 6.
-    /// </summary>
+    /// <summary>Ephemeral znodes that one entry deletes when a session ends, counted in the same way.</summary>
     [Limit(LimitTopic.Writes, "", "Further entries delete the rest, and writes of others pass between them")]
     public const int MaxEndZnodes = 4_000;
 
@@ -55,9 +52,8 @@ public static partial class CoordLimits
     public const int MaxWriteJudgements = 1_000_000;
 
     /// <summary>
-    /// Memory for the access control lists that one write names, from feature level 9 on. The caller's identities
-    /// replace <c>auth</c>. A list then counts as twice its size, plus 128 bytes for each entry. Consecutive uses of
-    /// one list count once.
+    /// Memory for the access control lists that one write names. The caller's identities replace <c>auth</c>. A list
+    /// then counts as twice its size, plus 128 bytes for each entry. Consecutive uses of one list count once.
     /// </summary>
     [Limit(LimitTopic.Writes, "bytes", "`BADARGUMENTS`, and nothing changes")]
     public const int MaxWriteAclBytes = 8 << 20;
@@ -70,10 +66,7 @@ public static partial class CoordLimits
     [Limit(LimitTopic.State, "", "`QUOTAEXCEEDED` for one more")]
     public const int MaxSessionEphemerals = 250_000;
 
-    /// <summary>
-    /// Length of the text with a quota's limits or statistics; 1,024 before feature level 12. ZooKeeper's tools write
-    /// at most 125 bytes.
-    /// </summary>
+    /// <summary>Length of the text with a quota's limits or statistics. ZooKeeper's tools write at most 125.</summary>
     [Limit(LimitTopic.Writes, "bytes", "The quota is ignored")]
     public const int MaxQuotaBytes = 128;
 

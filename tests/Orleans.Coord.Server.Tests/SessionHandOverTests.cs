@@ -1,5 +1,3 @@
-using Orleans.Coord.Recipes.Tests;
-
 namespace Orleans.Coord.Server.Tests;
 
 /// <summary>

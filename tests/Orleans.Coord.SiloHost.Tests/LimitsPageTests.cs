@@ -45,9 +45,6 @@ public sealed partial class LimitsPageTests
         `GrainDirectoryOptions.CacheSize` |
         | backups | nothing after `KeepDays` |
 
-        `tests/interop/tenant_churn.py` lets two silos make, use and delete 2,000 tenants. No silo may then have more
-        than 30 further threads, or 16 MiB more on its heap.
-
         """).ReplaceLineEndings("\n").Replace("\\\n", "", StringComparison.Ordinal);
 
     private const string SmallIntro = """
@@ -95,10 +92,8 @@ public sealed partial class LimitsPageTests
         [LimitTopic.Requests] = ("Requests and replies", "The size of one request and of one reply."),
         [LimitTopic.Writes] = (
             "What one write may do",
-            "Every member applies every write, so all members enforce these limits in the same way. They apply once "
-            + "all members know feature level 4."),
-        [LimitTopic.State] = (
-            "Tree and sessions", "All members enforce these limits too, from feature level 4 on."),
+            "Every member applies every write, so all members enforce these limits in the same way."),
+        [LimitTopic.State] = ("Tree and sessions", "All members enforce these limits too."),
         [LimitTopic.Clients] = ("Clients", "Connections, sessions, watches and unread output."),
         [LimitTopic.Members] = ("Members", "Messages between members."),
         [LimitTopic.Disk] = ("Disk and memory", "Room for the log, the snapshots and the tree."),

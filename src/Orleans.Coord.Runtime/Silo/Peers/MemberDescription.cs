@@ -14,14 +14,14 @@ namespace Orleans.Coord.Server.Silo;
 internal sealed record MemberDescription(
     int Id, string Name, string List, int[] Founders, int[] Met, int[] Removed, string Config)
 {
-    /// <summary>The members that it has a link with, in either direction. Null before 0.4.0.</summary>
+    /// <summary>The members that it has a link with, in either direction.</summary>
     public int[] Heard { get; init; } = [];
 
-    /// <summary>The incarnation of each data directory that it knows. Null before 0.4.0.</summary>
-    public Dictionary<int, ulong>? Incarnations { get; init; }
+    /// <summary>The incarnation of each data directory that it knows.</summary>
+    public Dictionary<int, ulong> Incarnations { get; init; } = [];
 
-    /// <summary>The numbers of the newest holders of the ids that have returned. Null before 0.4.0.</summary>
-    public int[]? Returned { get; init; }
+    /// <summary>The numbers of the newest holders of the ids that have returned.</summary>
+    public int[] Returned { get; init; } = [];
 
     /// <summary>The number for a new member once all ids were used; null if none can return.</summary>
     public int? NextReturn { get; init; }
@@ -36,12 +36,12 @@ internal sealed record MemberDescription(
     public int Mounts { get; init; }
 
     /// <summary>The number of an id's newest holder.</summary>
-    public int NumberOf(int id) => (Returned ?? []).FirstOrDefault(number => Tenures.IdOf(number).Value == id, id);
+    public int NumberOf(int id) => Returned.FirstOrDefault(number => Tenures.IdOf(number).Value == id, id);
 
     /// <summary>Whether this member knows that the member with a number has run, or is no member any more.</summary>
     public bool HasUsed(int number) => Tenures.IdOf(number).Value is var id
         && (HasRetired(number)
-            || (Met.Contains(id) && Tenures.Shown(Incarnations?.GetValueOrDefault(id) ?? 0) >= Tenures.Of(number)));
+            || (Met.Contains(id) && Tenures.Shown(Incarnations.GetValueOrDefault(id)) >= Tenures.Of(number)));
 
     /// <inheritdoc cref="EnsembleConfig.HasRetired"/>
     public bool HasRetired(int number) => Tenures.IdOf(number).Value is var id

@@ -174,7 +174,7 @@ internal sealed partial class ClusterBootstrap
         (await Ports.AskAsync(Others, cancelled)).Any(one => one.Member is { } other && other.Name == name
             && (other.HasRetired(_own.Id)
                 || (!other.IsEmpty && (_own.Id == Ids[0] || HasOtherFounders(other)))
-                || (other.Incarnations?.GetValueOrDefault(_own.Id, incarnation) ?? incarnation) != incarnation));
+                || other.Incarnations.GetValueOrDefault(_own.Id, incarnation) != incarnation));
 
     // Empty without a fixed port for clients.
     private string ClientsText

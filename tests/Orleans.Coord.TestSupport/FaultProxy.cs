@@ -4,10 +4,10 @@ using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
 
-namespace Orleans.Coord.Recipes.Tests;
+namespace Orleans.Coord.Testing;
 
 /// <summary>Passes frames to the server and back; stalls or cuts them when told to, and counts watch events.</summary>
-internal sealed class FaultProxy : IDisposable
+public sealed class FaultProxy : IDisposable
 {
     private const int EventXid = -1;
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);

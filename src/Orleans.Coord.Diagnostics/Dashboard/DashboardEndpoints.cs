@@ -4,7 +4,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
 using Orleans.Coord.Client.Hosting;
-using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Diagnostics;
 
@@ -34,7 +33,9 @@ internal sealed class DashboardEndpoints(DashboardHost host)
         ];
         foreach ((string name, Func<HttpContext, Task<JsonObject>> read) in reads)
         {
-            api.MapGet(name, Guard(context => host.SendAsync(context, name, () => ExplainAsync(context, read))));
+            api.MapGet(name, Guard(Send));
+
+            Task Send(HttpContext context) => host.SendAsync(context, name, () => ExplainAsync(context, read));
         }
 
         api.MapPost("znode", Change(ChangeZnodeAsync));

@@ -1,5 +1,4 @@
 using Orleans.Coord.Consensus;
-using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication.Grid;
 

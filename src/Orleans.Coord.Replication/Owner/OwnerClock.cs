@@ -3,12 +3,10 @@ namespace Orleans.Coord.Replication.Owner;
 /// <summary>
 /// The time of a log in a store, as one silo knows it. Leases and times to live end by this time, so it must not jump
 /// when the owner changes. A group corrects its leader's clock, but an owner is a group of one. So each silo learns the
-/// time from the owner, and goes on from there if it becomes the owner itself. Any thread may call it.
+/// time from the owner, and goes on from there if it becomes the owner itself.
 /// </summary>
 internal sealed class OwnerClock
 {
-    private readonly Lock _gate = new();
-
     // The log's time when this silo's monotonic clock showed 0; null until this silo has owned or followed the log.
     private long? _baseMs;
 
@@ -19,37 +17,22 @@ internal sealed class OwnerClock
     private bool _hasSetTime;
 
     /// <summary>The log's time, for other silos; null if this silo does not know it.</summary>
-    public long? KnownMs(in TurnTime now)
-    {
-        lock (_gate)
-        {
-            return _baseMs + now.MonotonicMs;
-        }
-    }
+    public long? KnownMs(in TurnTime now) => _baseMs + now.MonotonicMs;
 
     /// <summary>The owner has just told its time.</summary>
-    public void Follow(long timeMs, in TurnTime now)
-    {
-        lock (_gate)
-        {
-            (_baseMs, _hasSetTime) = (timeMs - now.MonotonicMs, false);
-        }
-    }
+    public void Follow(long timeMs, in TurnTime now) => (_baseMs, _hasSetTime) = (timeMs - now.MonotonicMs, false);
 
     /// <summary>This silo may claim the log, and the other running silos have just answered.</summary>
     /// <param name="answers">Each one's wall clock, and its <see cref="KnownMs"/>.</param>
     /// <param name="now">This silo's clocks.</param>
     public void Heard(IReadOnlyList<(long WallMs, long? KnownMs)> answers, in TurnTime now)
     {
-        lock (_gate)
-        {
-            // The latest, because a time that a silo has learnt can only lag: by a late answer, or a paused machine.
-            long? knownMs = answers.Select(static one => one.KnownMs).Append(_baseMs + now.MonotonicMs).Max();
-            (_baseMs, _hasSetTime) = (knownMs - now.MonotonicMs, false);
+        // The latest, because a time that a silo has learnt can only lag: by a late answer, or a paused machine.
+        long? knownMs = answers.Select(static one => one.KnownMs).Append(_baseMs + now.MonotonicMs).Max();
+        (_baseMs, _hasSetTime) = (knownMs - now.MonotonicMs, false);
 
-            // If no silo has run with the log, the middle clock counts.
-            _middleBaseMs = Middle(answers.Select(static one => one.WallMs), now) - now.MonotonicMs;
-        }
+        // If no silo has run with the log, the middle clock counts.
+        _middleBaseMs = Middle(answers.Select(static one => one.WallMs), now) - now.MonotonicMs;
     }
 
     /// <summary>How far this silo's wall clock is ahead of the log's time; 0 if they agree.</summary>
@@ -67,25 +50,19 @@ internal sealed class OwnerClock
         // Half of them are too few. A clock that went back alone would end leases early when it is set right again.
         long ownMs = now.WallMs;
         int lead = 1 + wallsMs.Sum(wallMs => Math.Abs(wallMs - ownMs) <= GroupClock.ToleratedMs ? 1 : -1);
-        lock (_gate)
+        if (_hasSetTime && lead > 0)
         {
-            if (_hasSetTime && lead > 0)
-            {
-                _baseMs = now.WallMs - now.MonotonicMs;
-            }
+            _baseMs = now.WallMs - now.MonotonicMs;
         }
     }
 
     /// <summary>The time for the owner's turn: this silo's own, unless its wall clock is far from the log's.</summary>
     public TurnTime Correct(in TurnTime now)
     {
-        lock (_gate)
-        {
-            long timeMs = (_baseMs ?? _middleBaseMs) + now.MonotonicMs ?? now.WallMs;
-            timeMs = Math.Abs(timeMs - now.WallMs) <= GroupClock.ToleratedMs ? now.WallMs : timeMs;
-            (_baseMs, _hasSetTime) = (timeMs - now.MonotonicMs, _hasSetTime || timeMs == now.WallMs);
-            return now with { WallMs = timeMs };
-        }
+        long timeMs = (_baseMs ?? _middleBaseMs) + now.MonotonicMs ?? now.WallMs;
+        timeMs = Math.Abs(timeMs - now.WallMs) <= GroupClock.ToleratedMs ? now.WallMs : timeMs;
+        (_baseMs, _hasSetTime) = (timeMs - now.MonotonicMs, _hasSetTime || timeMs == now.WallMs);
+        return now with { WallMs = timeMs };
     }
 
     // Of two middle clocks, the earlier one shortens no lease.

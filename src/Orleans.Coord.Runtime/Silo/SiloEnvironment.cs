@@ -1,4 +1,3 @@
-using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Server.Backup;
 
 namespace Orleans.Coord.Server.Silo;
@@ -10,7 +9,7 @@ internal sealed record SiloEnvironment
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
     /// <summary>Keeps the time of a log in a store; null for members, whose group keeps it.</summary>
-    public OwnerClock? OwnerClock { get; init; }
+    public SharedOwnerClock? OwnerClock { get; init; }
 
     /// <summary>Whether the process belongs to another program. The silo then writes no pid file.</summary>
     public bool IsEmbedded { get; init; }

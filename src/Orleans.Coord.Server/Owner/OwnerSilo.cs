@@ -5,7 +5,6 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Owner;
-using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tree;
@@ -32,7 +31,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     private readonly ILogger _logger;
     private readonly OwnerNote _own;
     private readonly Ownership _ownership;
-    private readonly OwnerClock _clock = new();
+    private readonly SharedOwnerClock _clock = new();
     private readonly SemaphoreSlim _doubts = new(0);
     private readonly TaskCompletionSource _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile OwnerRoute _route;
@@ -82,11 +81,10 @@ internal sealed class OwnerSilo : IOwnerSilo
     {
         OwnerTerm? serving = _serving;
         HeadMark newest = serving?.Written ?? _memory.Newest;
-        TurnTime now = ReplicaPump.Now();
         return new(
             serving is null ? 0 : newest.Epoch, serving?.QuietMs ?? 0, newest.Epoch, newest.Sequence, _own.Level,
-            serving?.IsFull == true, serving is null ? _memory.ServedEpoch : newest.Epoch, now.WallMs,
-            _clock.KnownMs(now));
+            serving?.IsFull == true, serving is null ? _memory.ServedEpoch : newest.Epoch, ReplicaPump.Now().WallMs,
+            _clock.KnownMs);
     }
 
     public bool TryServe(long epoch, CarriedClient client)
@@ -220,7 +218,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         {
             if (report!.LogTimeMs is long timeMs)
             {
-                _clock.Follow(timeMs, ReplicaPump.Now());
+                _clock.Follow(timeMs);
             }
 
             _answered.TrySetResult();
@@ -257,8 +255,7 @@ internal sealed class OwnerSilo : IOwnerSilo
 
         _clock.Heard(
             [.. calls.Where(static call => call is { IsCompletedSuccessfully: true, Result.WallMs: not null })
-                .Select(static call => (call.Result!.WallMs!.Value, call.Result.LogTimeMs))],
-            ReplicaPump.Now());
+                .Select(static call => (call.Result!.WallMs!.Value, call.Result.LogTimeMs))]);
         return _ownership.Asked(Answers());
 
         // A call that fails without a time-out has met a process that is gone, or a silo without this log.

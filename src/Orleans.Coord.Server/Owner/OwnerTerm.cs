@@ -13,7 +13,7 @@ namespace Orleans.Coord.Server.Owner;
 /// <param name="disk">Not claimed yet.</param>
 /// <param name="note">What the claim writes.</param>
 /// <param name="clock">The log's time.</param>
-internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, OwnerClock clock) : IAsyncDisposable
+internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerClock clock) : IAsyncDisposable
 {
     // The data must be found again under any ClusterId.
     private const string Folder = "/coord";

@@ -1,5 +1,4 @@
 using Orleans.Coord.Replication;
-using Orleans.Coord.Replication.Owner;
 
 namespace Orleans.Coord.Server.Silo;
 
@@ -11,7 +10,7 @@ namespace Orleans.Coord.Server.Silo;
 internal sealed class TickClock : ReplicaClock
 {
     private readonly ClockThread _thread;
-    private readonly OwnerClock? _owner;
+    private readonly SharedOwnerClock? _owner;
     private readonly Action _wake;
     private readonly int _tickMs;
     private long _countedMs;
@@ -27,7 +26,7 @@ internal sealed class TickClock : ReplicaClock
     /// <param name="thread">Wakes it.</param>
     /// <param name="owner">Corrects the wall clock of an owner; null for a member.</param>
     public TickClock(
-        Action wake, long nowMs, int tickMs, int longestSleep, ClockThread thread, OwnerClock? owner = null)
+        Action wake, long nowMs, int tickMs, int longestSleep, ClockThread thread, SharedOwnerClock? owner = null)
     {
         (_wake, _tickMs, LongestSleep, _thread, _owner) = (wake, tickMs, longestSleep, thread, owner);
         _countedMs = _plannedMs = WholeTicks(nowMs);
@@ -43,8 +42,7 @@ internal sealed class TickClock : ReplicaClock
 
     public override TurnTime Now()
     {
-        TurnTime now = ReplicaPump.Now();
-        (long wallMs, long monotonicMs) = _owner?.Correct(now) ?? now;
+        (long wallMs, long monotonicMs) = _owner?.Correct() ?? ReplicaPump.Now();
         long skewMs = Volatile.Read(ref _skewMs);
         return new(wallMs + skewMs, monotonicMs + skewMs);
     }

@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Server.Backup;
 using Orleans.Coord.Server.Figures;
 using Orleans.Coord.Server.Grid;
@@ -172,7 +171,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <param name="joins">Whether the settings say that this member joins an existing group.</param>
     /// <param name="owner">Corrects the time of an owner; null for a member.</param>
     /// <exception cref="StartupException">It should join, but its data are those of a group of its own.</exception>
-    public void Start(ReplicaOptions options, IPeerTransport? links, bool joins = false, OwnerClock? owner = null)
+    public void Start(ReplicaOptions options, IPeerTransport? links, bool joins = false, SharedOwnerClock? owner = null)
     {
         if (_isInRecords)
         {

@@ -137,7 +137,7 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
     [PostgresFact]
     public void A_record_changes_only_for_who_knows_it_and_is_gone_after_its_deletion()
     {
-        IRecordStore store = Records();
+        var store = Records();
         Assert.Null(store.Read("r"));
         string first = store.Write("r", new byte[] { 1 }, null);
         string second = store.Write("r", new byte[] { 2, 3 }, first);

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Orleans.Coord.Cli;
-using Orleans.Coord.Client;
 using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Tree;
 

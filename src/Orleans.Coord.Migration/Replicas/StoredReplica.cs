@@ -1,4 +1,3 @@
-using Orleans.Coord.Consensus;
 using Orleans.Coord.Migration.Export;
 using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Tree;

@@ -78,7 +78,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
         bool isServing = replica.CanServe || replica.IsReadOnly;
         CoordStateMachine machine = replica.Machine;
         // ZooKeeper's tools know a server without other members as standalone.
-        bool isAlone = replica.IsAlone || (settings.IsLone && machine.Ensemble.Members.Count() <= 1);
+        bool isAlone = replica.IsAlone || (settings.IsLone && machine.Ensemble.Members.Count <= 1);
         return new ServerStatistics
         {
             IsServing = isServing,

@@ -10,7 +10,6 @@ using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Silo;
-using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Grid;

@@ -66,7 +66,7 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
         }
 
         // It begins before the loading, or the others would take a loading owner for a dead one.
-        _pulse = OnOwnThread(() => Pulse(rereads: watched is null ? FirstRereads : 0));
+        _pulse = OnOwnThread<Exception?>(() => Pulse(rereads: watched is null ? FirstRereads : 0));
 
         // The store keeps what it has confirmed. A second snapshot would only double the log that a take-over reads.
         var storage = new ReplicaStorage(disk, Folder) { SnapshotsKept = 1 };
@@ -124,7 +124,7 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
     private static Task<T> OnOwnThread<T>(Func<T> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    private Exception? Pulse(int rereads)
+    private StorageException? Pulse(int rereads)
     {
         try
         {

@@ -43,7 +43,7 @@ internal static class MembershipChange
         {
             // The id of a removed member is refused too. That is not a usage error.
             int exitCode = e.Code == CoordErrorCode.BadArguments ? ExitCode.Failed : Failures.CodeOf(e.Code);
-            bool staysAlone = e.Code == CoordErrorCode.ReconfigDisabled && before.Members.Count() == 1;
+            bool staysAlone = e.Code == CoordErrorCode.ReconfigDisabled && before.Members.Count == 1;
             throw new CliException(staysAlone ? $"{HowToGrow} {Explain(e.Code)}" : Explain(e.Code), exitCode);
         }
     }

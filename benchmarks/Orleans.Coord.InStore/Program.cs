@@ -5,47 +5,19 @@
 //   grants COUNT            takes so many locks, one after the other
 //   pause SECONDS           the longest time without a lock
 using System.Globalization;
-using System.Net;
 using Medallion.Threading.Postgres;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Coord.InStore;
 using Orleans.Coord.Recipes;
-using StackExchange.Redis;
+using static Orleans.Coord.InStore.Silos;
 
-HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-builder.Logging.SetMinimumLevel(LogLevel.Error)
-    .AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
-switch (args)
+HostApplicationBuilder builder = NewHost();
+if (args is not ["advisory", _] && !TryAdd(builder, args))
 {
-    case ["store", string database, string redis, string port, .. var clientPort]:
-        builder.UseOrleans(silo => silo
-            .ConfigureEndpoints(IPAddress.Loopback, Number(port), gatewayPort: 0)
-            .UseRedisClustering(clustering => clustering.ConfigurationOptions = ConfigurationOptions.Parse(redis))
-            .AddAdoNetGrainStorage("coord", (AdoNetGrainStorageOptions store) =>
-                (store.Invariant, store.ConnectionString) = ("Npgsql", database))
-            .AddCoord(coord =>
-                (coord.GrainStorage, coord.ClientPort) = ("coord", clientPort is [var one] ? Number(one) : null)));
-        builder.Services.AddHealthChecks().AddCoordOwner();
-        break;
-    case ["cluster", string members, string key, string address, string data, string port]:
-        builder.UseOrleans(silo => silo.UseCoordCluster(cluster =>
-        {
-            (cluster.Members, cluster.Key, cluster.Address) = (members, key, address);
-            (cluster.DataDirectory, cluster.ClientPort) = (data, Number(port));
-        }));
-        break;
-    case ["advisory", _]:
-        break;
-    default:
-        Console.Error.WriteLine(
-            "usage: store DATABASE REDIS PORT [CLIENT-PORT] | cluster MEMBERS KEY ADDRESS FOLDER CLIENT-PORT | "
-            + "advisory DATABASE");
-        return 2;
+    Console.Error.WriteLine($"usage: {Usage} | advisory DATABASE");
+    return 2;
 }
 
 using IHost host = builder.Build();
@@ -63,7 +35,7 @@ while (Console.ReadLine() is { } line)
     double answer = line.Split(' ') switch
     {
         ["hold"] => await HoldAsync(),
-        ["owns"] => await OwnsAsync() ? 1 : 0,
+        ["owns"] => await OwnsAsync(host) ? 1 : 0,
         ["rate", string count, string seconds] =>
             await callers.RateAsync(Number(count), TimeSpan.FromSeconds(Number(seconds))),
         ["grants", string count] => await callers.GrantAsync(Number(count)),
@@ -94,11 +66,3 @@ async Task<int> HoldAsync()
     await LockOf($"held-{Environment.ProcessId}")();
     return 1;
 }
-
-async Task<bool> OwnsAsync()
-{
-    HealthReport health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
-    return health.Entries.Values.Single().Data.GetValueOrDefault("isOwner") is true;
-}
-
-static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);

@@ -109,4 +109,10 @@ public sealed record GatewayOptions
     /// <summary>The four-letter words that are answered; <c>*</c> means all.</summary>
     public IReadOnlyList<string> FourLetterWords { get; init; } =
         ["ruok", "srvr", "stat", "mntr", "conf", "cons", "envi", "isro", "wchs", "dump"];
+
+    /// <summary>
+    /// Whether a client on another machine gets only <c>srvr</c>, unless TLS has proved who it is. Such clients also
+    /// reach a gateway that listens on the loopback, or nowhere, when another silo carries them here.
+    /// </summary>
+    internal bool KeepsWordsLocal { get; init; }
 }

@@ -31,6 +31,30 @@ public sealed class StreamWireTests : IAsyncDisposable
     }
 
     [Theory]
+    [InlineData("192.0.2.1:7", "ip", "stranger", "dump", false)]
+    [InlineData("192.0.2.1:7", "ip", "stranger", "srvr", true)]
+    [InlineData("192.0.2.1:7", null, null, "cons", false)]
+    [InlineData("192.0.2.1:7", "x509", "CN=a", "dump", true)]
+    [InlineData("127.0.0.1:7", null, null, "dump", true)]
+    public async Task A_client_that_is_carried_from_the_network_does_not_get_the_words_of_the_loopback(
+        string client, string? scheme, string? id, string word, bool isAnswered)
+    {
+        await using var gateway = new GatewayServer(new() { KeepsWordsLocal = true }, _frontend, new TestLog());
+        (Pipe requests, Pipe replies) = (new(), new());
+        _ = gateway.ServeAsync(
+            new StreamWire(
+                requests.Reader.AsStream(), replies.Writer.AsStream(), scheme is null ? [] : [(scheme, id!)],
+                _broken.Token),
+            IPEndPoint.Parse(client));
+        await requests.Writer.WriteAsync(System.Text.Encoding.ASCII.GetBytes(word));
+        await requests.Writer.CompleteAsync();
+        using var reader = new StreamReader(replies.Reader.AsStream());
+        string answer = await reader.ReadToEndAsync().WaitAsync(Eventually.Patience);
+        Assert.NotEmpty(answer);
+        Assert.Equal(isAnswered, !answer.Contains("not in the whitelist", StringComparison.Ordinal));
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task Unread_replies_count_until_the_connection_breaks_or_the_gateway_stops(bool breaks)

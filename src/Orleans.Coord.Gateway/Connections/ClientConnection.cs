@@ -249,7 +249,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         Statistics.NoteFirstFrame();
         _gateway.Counters.AddReceived(1, FrameDecoder.PrefixBytes);
         Volatile.Write(ref _deadline, long.MaxValue);
-        string answer = await _gateway.Words.AnswerAsync(word, argument, IsCarried, _admission.Eviction.Token);
+        string answer = await _gateway.Words.AnswerAsync(word, argument, this, _admission.Eviction.Token);
         _gateway.Log.Word(RemoteEndPoint, word);
         _output.Turn.WriteRaw(Encoding.UTF8.GetBytes(answer));
         // A long answer stays here until the client reads it, so that MaxUnsentBytes counts it.

@@ -1,4 +1,6 @@
+using System.Net;
 using System.Text;
+using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Gateway;
 
@@ -13,12 +15,13 @@ internal sealed class FourLetterAnswers(ReportSource source)
     /// <summary>The answer to a word. Never fails: a server that cannot tell says that it is not serving.</summary>
     /// <param name="word">The word.</param>
     /// <param name="argument">What followed it; 0 for most.</param>
-    /// <param name="isCarried">Whether the asker has connected to another silo.</param>
+    /// <param name="asker">Its connection.</param>
     /// <param name="evicted">Cancelled if this server ends the asker's connection.</param>
-    public async ValueTask<string> AnswerAsync(string word, long argument, bool isCarried, CancellationToken evicted)
+    public async ValueTask<string> AnswerAsync(
+        string word, long argument, ClientConnection asker, CancellationToken evicted)
     {
-        Report report = AllReports.ByWord[word];
-        if (!report.IsHealth && !_allowed.Contains(word))
+        (Report report, bool isCarried) = (AllReports.ByWord[word], asker.IsCarried);
+        if (!report.IsHealth && !MayAsk(asker, word))
         {
             return $"{word} is not executed because it is not in the whitelist.";
         }
@@ -33,6 +36,10 @@ internal sealed class FourLetterAnswers(ReportSource source)
             async () => answer = await ComposeAsync(report, argument, isCarried), evicted);
         return answer;
     }
+
+    private bool MayAsk(ClientConnection asker, string word) => _allowed.Contains(word)
+        && (word == "srvr" || !source.Options.KeepsWordsLocal || IPAddress.IsLoopback(asker.RemoteEndPoint.Address)
+            || asker.TransportIdentities.Any(static identity => identity != Authenticator.Stranger));
 
     private async Task<string> ComposeAsync(Report report, long argument, bool isCarried)
     {

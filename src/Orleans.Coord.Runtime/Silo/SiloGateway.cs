@@ -87,6 +87,7 @@ internal static class SiloGateway
         MaxConnectsPerSecond = settings.MaxConnectsPerSecond,
         MaxConnectionsPerAddress = PerAddress(settings),
         FourLetterWords = FourLetterWordsOf(settings, listenOn),
+        KeepsWordsLocal = settings.FourLetterWords.Length == 0,
     };
 
     // One address never gets all connections, even if there are few descriptors.

@@ -20,6 +20,14 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
         // Disposal shuts the socket down first. So a client whose bytes were not all read sees the end, not a reset.
         await using NetworkStream connection = gateway.Options.OpenStream(socket);
 
+        // The port 0 marks the sessions of grains, which need no login. TCP does not forbid it as a source port.
+        if (client.Port == 0)
+        {
+            gateway.Counters.AddRefused();
+            gateway.Log.Refused(client, "its source port is 0");
+            return;
+        }
+
         // Counted before the next one is accepted, so that a flood cannot use up the descriptors.
         if (TryAdmit(client, () => NetworkWire.Abort(connection)) is not { } admission)
         {

@@ -1,4 +1,5 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Newtonsoft.Json.Serialization;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Server;
 using Orleans.Serialization;
@@ -27,6 +28,22 @@ public sealed class StoreGuestTests
 
         cluster.Silo = static silo => silo.Services.AddSingleton<IGrainStorageSerializer>(
             static services => new OrleansGrainStorageSerializer(services.GetRequiredService<Serializer>()));
+        silo = await cluster.StartAsync();
+        await ServingAsync(silo);
+        Assert.Equal([7], (await (await SourceOf(silo).GetAsync()).GetAsync("/kept")).Data.ToArray());
+    }
+
+    [Fact]
+    public async Task Records_of_the_first_format_are_read_if_the_application_writes_names_in_camel_case()
+    {
+        await using var cluster = new StoreCluster(_store);
+        cluster.Coord = static coord => coord.Settings["FeatureLevel"] = "14";
+        cluster.Silo = static silo => silo.Services.PostConfigure<OrleansJsonSerializerOptions>(static json =>
+            json.JsonSerializerSettings.ContractResolver = new CamelCasePropertyNamesContractResolver());
+        InProcessSiloHandle silo = await cluster.StartAsync();
+        await (await SourceOf(silo).GetAsync()).CreateAsync("/kept", new byte[] { 7 }).Soon();
+        await cluster.StopAsync(silo);
+
         silo = await cluster.StartAsync();
         await ServingAsync(silo);
         Assert.Equal([7], (await (await SourceOf(silo).GetAsync()).GetAsync("/kept")).Data.ToArray());

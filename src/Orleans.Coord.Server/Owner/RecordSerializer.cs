@@ -34,11 +34,13 @@ internal sealed class RecordSerializer(IGrainStorageSerializer others) : IGrainS
         }
 
         // Orleans' default serializer has written the bytes inside an object that names their type.
-        JsonNode bytes = JsonNode.Parse(text)![nameof(RecordState.Bytes)]!;
-        return (T)(object)new RecordState
-        {
-            Bytes = ((bytes as JsonObject)?["$value"] ?? bytes).Deserialize<byte[]>()!,
-        };
+        JsonNode? bytes = JsonNode.Parse(text)![nameof(RecordState.Bytes)];
+        bytes = bytes is JsonObject typed ? typed["$value"] : bytes;
+
+        // An application may have changed that serializer's settings, for instance to names in camel case.
+        return bytes?.GetValueKind() == JsonValueKind.String
+            ? (T)(object)new RecordState { Bytes = bytes.Deserialize<byte[]>()! }
+            : others.Deserialize<T>(input);
     }
 
     private sealed record Provider(string Name);

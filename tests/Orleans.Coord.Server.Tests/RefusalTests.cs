@@ -83,6 +83,19 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
         Assert.Empty((await _owner.GetChildrenAsync("/lock")).Names);
     }
 
+    // ZooKeeper before 3.9.2 is such a server too.
+    [Fact]
+    public async Task A_member_leaves_if_the_server_shows_the_stat_of_a_znode_that_may_not_be_read()
+    {
+        await using CoordServer server = await CoordServer.StartAsync(
+            new CoordServerOptions { InMemory = true, Settings = { ["ExistsNeedsRead"] = "false" } });
+        await using CoordClient client = await PatientClient.ConnectAsync(server.ConnectionString);
+        CoordHandle member = await new CoordGroup(client, "/who").JoinAsync("ann");
+        await client.SetAclAsync(member.Path, [new Acl(Permissions.Admin, "world", "anyone")]);
+        await member.DisposeAsync();
+        Assert.Null(await client.ExistsAsync(member.Path));
+    }
+
     [Fact]
     public async Task A_double_barrier_closes_after_its_last_participant_was_not_allowed_to_leave()
     {

@@ -273,9 +273,21 @@ internal static class OwnNode
         }
     }
 
-    // The czxid is 0 if the znode may not be read.
-    private static Task<CoordResult> DeleteFoundAsync(ICoordClient client, CreatedZnode node) =>
-        node.Stat.Czxid == 0 ? client.TryDeleteAsync(node.Path) : client.TryDeleteSameAsync(node.Path, node.Stat);
+    // A znode that may not be read cannot be checked. Some servers hide its stat, and its czxid is then 0. Others show
+    // the stat, and refuse only the check.
+    private static async Task DeleteFoundAsync(ICoordClient client, CreatedZnode node)
+    {
+        try
+        {
+            await (node.Stat.Czxid == 0
+                ? client.TryDeleteAsync(node.Path)
+                : client.TryDeleteSameAsync(node.Path, node.Stat)).ConfigureAwait(false);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth && node.Stat.Czxid != 0)
+        {
+            await client.TryDeleteAsync(node.Path).ConfigureAwait(false);
+        }
+    }
 
     // A client that has failed throws SystemError for ever.
     private static bool IsRefusedForNow(ICoordClient client, CoordException e) =>

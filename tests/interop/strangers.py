@@ -61,6 +61,7 @@ def test_service():
         home, other = (a, b) if a.says("of namespace shop") else (b, a)
         check_access(site, a.name)
         check_access(site, f"{home.name}:2200")
+        check_access(site, f"{other.name}:2200")
         check_access(site, other.name, "--namespace=shop")
         assert a.says("AllowAnonymous does not name its network")
 

@@ -161,6 +161,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
             new GatewayOptions
             {
                 EndPoint = address,
+                AnonymousNetworks = AnonymousClients.NetworksOf(settings),
                 AlsoOnIPv6Loopback = settings.ClientAddress == "localhost",
                 Tls = ClientTls.OptionsOf(settings.ClientTls, address.Address),
                 Key = services.GetRequiredService<SiloEnvironment>().Key,

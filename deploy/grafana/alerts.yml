@@ -224,3 +224,19 @@ groups:
         annotations:
           summary: "The backup of the namespace {{ $labels.name }} is {{ humanizeDuration $value }} overdue."
           action: "Event 452 in the silos' logs says why it cannot be written. Clients are not affected."
+  # The applications report these, each of a job's hosts the same.
+  - name: coord-jobs
+    rules:
+      - alert: CoordJobFailed
+        expr: max by (job, namespace, coord_job_name) (coord_job_failed) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The job {{ $labels.coord_job_name }} has failed, and has not succeeded since."
+          action: "`coord jobs --history {{ $labels.coord_job_name }}` shows the error. After the repair, run the job with --run."
+      - alert: CoordJobOverdue
+        expr: max by (job, namespace, coord_job_name) (coord_job_overdue) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The job {{ $labels.coord_job_name }} is late, or its run ignores its time-out."
+          action: "`coord jobs` says which, and names the runner. Restart a runner that hangs."

@@ -324,3 +324,27 @@ tests:
             exp_annotations:
               summary: "The backup of the namespace orders is 16m 0s overdue."
               action: "Event 452 in the silos' logs says why it cannot be written. Clients are not affected."
+  - name: a job fails and then succeeds, and another is overdue
+    interval: 15s
+    input_series:
+      - {series: 'coord_job_failed{job="shop", instance="a", coord_job_name="Report"}', values: '0x4 1x8 0x8'}
+      - {series: 'coord_job_failed{job="shop", instance="b", coord_job_name="Report"}', values: '0x4 1x8 0x8'}
+      - {series: 'coord_job_overdue{job="shop", instance="a", coord_job_name="Stock"}', values: '0x4 1x16'}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: CoordJobFailed, exp_alerts: []}
+      - eval_time: 2m
+        alertname: CoordJobFailed
+        exp_alerts:
+          - exp_labels: {severity: warning, job: shop, coord_job_name: Report}
+            exp_annotations:
+              summary: "The job Report has failed, and has not succeeded since."
+              action: "`coord jobs --history Report` shows the error. After the repair, run the job with --run."
+      - {eval_time: 5m, alertname: CoordJobFailed, exp_alerts: []}
+      - {eval_time: 2m, alertname: CoordJobOverdue, exp_alerts: []}
+      - eval_time: 3m
+        alertname: CoordJobOverdue
+        exp_alerts:
+          - exp_labels: {severity: warning, job: shop, coord_job_name: Stock}
+            exp_annotations:
+              summary: "The job Stock is late, or its run ignores its time-out."
+              action: "`coord jobs` says which, and names the runner. Restart a runner that hangs."

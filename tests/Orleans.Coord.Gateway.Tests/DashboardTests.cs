@@ -198,6 +198,17 @@ public sealed class DashboardTests
     }
 
     [Fact]
+    public async Task The_session_that_is_looked_for_is_listed_however_many_there_are()
+    {
+        await using GatewayFixture gateway = await StartAsync(FakeReport.Sample with
+        {
+            Sessions =
+                [.. Enumerable.Range(1, 0x500).Select(static id => FakeReport.Sample.Sessions[0] with { Id = id })],
+        });
+        Assert.Equal("0x500", (string?)(await ApiAsync(gateway, "sessions?id=0x500"))["sessions"]![0]!["id"]);
+    }
+
+    [Fact]
     public async Task A_znode_is_read_as_the_caller_and_what_its_list_hides_stays_hidden()
     {
         var tree = new FakeTree { Readers = "ann:secret" };

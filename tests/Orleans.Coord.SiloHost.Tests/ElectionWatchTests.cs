@@ -91,6 +91,19 @@ public sealed class ElectionWatchTests
     }
 
     [Fact]
+    public void A_former_leader_that_comes_back_to_vote_does_not_shorten_the_time()
+    {
+        Hear(at: 100);
+        _raft.Step(new TimeoutNow(_old, _own, _raft.Term));
+        Persist();
+        Look(at: 400);
+        _raft.Step(new RequestVoteResponse(_old, _own, _raft.Term, true));
+        _watch.Heard(_old);
+        Look(at: 15_100);
+        Assert.Equal((15_000, null, null, null, null), Times());
+    }
+
+    [Fact]
     public void The_first_leader_that_is_known_followed_nobody()
     {
         Win(at: 350);

@@ -7,6 +7,7 @@ import hashlib
 import json
 import os
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -36,10 +37,12 @@ AXE = "axe-core@4.14.1"
 SESSION_MS = 600_000
 VIEWS = {"overview": "Figures", "locks": "/locks/report", "sessions": "0x", "tree=%2Fapp": "host=db1",
          "jobs": "Report", "elections": " won"}
-REPORT = {"schedule": "0 3 * * *", "timeZone": "Europe/Berlin", "next": "2031-06-15T03:00:00+02:00",
+REPORT = {"schedule": "0 3 * * *", "timeZone": "Europe/Berlin", "after": "2030-06-15T03:00:00+02:00",
+          "next": "2031-06-15T03:00:00+02:00",
           "last": {"attempt": 2, "runner": "web-1:7", "startedAt": "2030-06-15T01:00:00.1234567+00:00",
                    "outcome": "retrying", "error": "IOException: <b>full"}}
 JOBS = 12_000
+HAS_ASKED = "document.querySelector('main').getAttribute('aria-busy') === 'false'"
 
 
 class Group:
@@ -124,6 +127,49 @@ def write(page, field, text):
     page.type(text)
 
 
+def press(page, label):
+    """The button with that name for screen readers."""
+    find = f"document.querySelector({json.dumps(f'button[aria-label^={json.dumps(label)}]')})"
+    page.wait_for(f"!!{find}", f"the button {label}")
+    page.run(f"{find}.click()")
+
+
+def sees(page, text):
+    page.wait_for(f"document.body?.innerText.includes({json.dumps(text)})", text)
+
+
+def in_sight(selector):
+    """A script that says whether the element is on the screen."""
+    return f"""{{ const box = document.querySelector({json.dumps(selector)})?.getBoundingClientRect();
+        box?.height > 0 && box.top >= 0 && box.bottom <= innerHeight + 1 }}"""
+
+
+def script_errors(page):
+    """Without the browser's own notes of requests that failed."""
+    return [one for one in page.complaints if one.get("source") != "network"]
+
+
+@contextlib.contextmanager
+def frozen(pid):
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
+def is_warned(page, what):
+    """The page says in sight that it is old, and from when, and no longer says that all is well."""
+    page.run("scrollTo(0, document.body.scrollHeight)")
+    page.wait_for(in_sight("#lost"), f"the warning in {what}")
+    assert "What you see is from" in page.run("document.getElementById('lost').innerText"), page.text()
+    assert "No problems found" not in page.text(), page.text()
+
+
+def recovers(page, what):
+    page.wait_for("document.getElementById('lost').hidden", f"the recovery of {what}")
+
+
 def fits(page):
     assert page.run("document.documentElement.scrollWidth <= innerWidth"), "the page is wider than the screen"
 
@@ -136,7 +182,7 @@ def test_members_and_locks(group, axe):
         page.wait_for("document.activeElement?.id === 'token'", "the login")
         page.type("wrong-token-of-somebody")
         page.press("Enter", "Enter", 13)
-        page.wait_for("document.querySelector('[role=alert]')?.innerText.includes('The token is wrong')", "no")
+        page.wait_for("document.querySelector('main [role=alert]')?.innerText.includes('token is wrong')", "no")
         assert "/app" not in page.text() and "Znodes" not in page.text()
         # The browser itself notes that the silo said 401.
         page.complaints.clear()
@@ -164,16 +210,24 @@ def test_members_and_locks(group, axe):
 
 
 def test_jobs(group, _):
-    """a scheduled job: its last and next run, its runner, its outcome and its hosts"""
+    """a scheduled job: its last and next run, its runner, its outcome and its hosts; a pause"""
     with Browser(1400, 1000) as page:
         group.log_in(page, group.members[0])
         show(page, "#jobs", "retrying (attempt 2): IOException: <b>full")
-        cells = page.run("[...document.querySelectorAll('main td')].map((one) => one.innerText)")
-        assert (cells[0], cells[1], cells[4], cells[6]) == ("Report", "0 3 * * * Europe/Berlin", "web-1:7", "0"), cells
-        assert "2030" in cells[2] and "2031" in cells[5], cells
+        assert all(text in page.text() for text in ("0 3 * * * Europe/Berlin", "web-1:7", "0 hosts", "2030", "2031"))
         group.second.must(zkwire.create("/scheduled-jobs/Report/runners", b""))
         group.second.must(zkwire.create(f"/scheduled-jobs/Report/runners/{LOCK}0000000000", b"web-1:7", 1))
-        page.wait_for("document.querySelector('main td:last-child').innerText === '1'", "one host")
+        sees(page, "1 host ")
+        press(page, "Pause Report")
+        sees(page, "Paused by an administrator at")
+        press(page, "Resume Report")
+        sees(page, "Next run")
+        only_admin = zkwire.integer(1) + zkwire.integer(16) + zkwire.text("world") + zkwire.text("anyone")
+        group.second.must(zkwire.set_acl("/scheduled-jobs", only_admin))
+        sees(page, "You may not read the jobs")
+        assert "There are none" not in page.text()
+        group.second.must(zkwire.set_acl("/scheduled-jobs", zkwire.WORLD_ALL))
+        sees(page, "Next run")
         picture(page, "desktop-jobs")
         group.second.must(zkwire.delete(f"/scheduled-jobs/Report/runners/{LOCK}0000000000"))
         assert page.complaints == [], page.complaints
@@ -336,6 +390,132 @@ def change_list(group, axe, page):
                   " && !document.querySelector('main').innerText.includes('10.0.0.0/8')", "what is there now")
 
 
+def test_replaced(group, _):
+    """a znode that was replaced is not overwritten; unsaved text is kept; saving alone changes nothing"""
+    def stored():
+        return zkwire.read_data(group.second.must(zkwire.get("/pair/a")))[0]
+
+    spaced = b'{ "a":1,\r\n"b" : 2 }\n'
+    for path, data in (("/pair", b""), ("/pair/a", spaced), ("/pair/b", b"the sibling")):
+        group.second.must(zkwire.create(path, data))
+    with Browser(1400, 1000) as page:
+        group.log_in(page, group.members[0])
+        show(page, "#tree=%2Fpair%2Fa", '"b": 2')
+        click(page, "Edit")
+        group.second.must(zkwire.delete("/pair/a"))
+        group.second.must(zkwire.create("/pair/a", spaced))
+        write(page, "textarea", '{"mine": 1}')
+        click(page, "Save")
+        sees(page, "Somebody else has changed it")
+        assert stored() == spaced
+
+        click(page, "b")
+        click(page, "Keep editing")
+        sees(page, hex(zkwire.read_data(group.second.must(zkwire.get("/pair/a")))[1].czxid))
+        press(page, "Edit the Access control list")
+        page.run("document.querySelector('.entries').closest('form').requestSubmit()")
+        sees(page, "Saved")
+        assert page.run("document.querySelector('textarea').value") == '{"mine": 1}'
+        click(page, "Cancel")
+        page.wait_for("!document.querySelector('textarea')", "the editor to close")
+        click(page, "Edit")
+        click(page, "Save")
+        page.wait_for("!document.querySelector('textarea')", "the editor to close")
+        assert stored() == spaced
+        assert page.complaints == [], page.complaints
+
+
+def test_edges(group, _):
+    """odd input: a token with accents, a password as a digest, a split character, a filter without matches, and more"""
+    group.second.must(zkwire.create("/zookeeper-tools", b"x" + "é".encode() * 40_000))
+    with Browser(1400, 500) as page:
+        page.open(f"http://{servers.HOST}:{group.members[0].admin_port}/dashboard")
+        page.wait_for("document.activeElement?.id === 'token'", "the login")
+        page.type("schlüssel€")
+        page.press("Enter", "Enter", 13)
+        sees(page, "The token is wrong")
+        group.log_in(page, group.members[0])
+        show(page, "#tree=%2Fjobs", "200 of 12,000 are shown")
+        write(page, "#children input", "nothing is called so")
+        sees(page, "0 of 12,000 match")
+        page.run("document.getElementById('skip').click()")
+        assert page.run("location.hash + ' ' + document.activeElement.id") == "#tree=%2Fjobs main"
+
+        show(page, "#tree=%2Fzookeeper-tools", "xééé")
+        press(page, "Edit the Access control list")
+        page.run("{ const scheme = document.activeElement; scheme.value = 'digest';"
+                 " scheme.dispatchEvent(new Event('change')); scheme.nextSibling.focus(); }")
+        page.type(ANN)
+        click(page, "Save")
+        sees(page, "not user:password")
+        click(page, "Cancel")
+        click(page, "Delete this znode")
+        page.run("scrollTo(0, document.body.scrollHeight)")
+        group.second.must(zkwire.put("/zookeeper-tools", b"changed"))
+        click(page, "Delete it")
+        page.wait_for(in_sight(".notice .problem"), "the refusal")
+        assert script_errors(page) == [], page.complaints
+
+
+def test_silence(*_):
+    """each view says that its silo is frozen or stopped, dates what it shows, and recovers by itself"""
+    settings = [servers.WITHOUT_ORLEANS, "Coord:Dashboard=true", f"Coord:MaxSessionTimeoutMs={SESSION_MS}"]
+    views = {"overview": "Figures", "locks": "/locks/report", "sessions": "0x", "jobs": "Report",
+             "elections": "Leaders of the ensemble", "namespaces": "0 namespaces", "tree=%2Fapp": "host=db1"}
+    with servers.Server("coord", settings) as silo, Browser(1400, 500) as page:
+        fill(silo)
+        Group.log_in(page, silo)
+        for view, text in views.items():
+            show(page, "#" + view, text)
+            recovers(page, view)
+            page.wait_for(HAS_ASKED, f"an answer in {view}")
+            with frozen(silo.pid):
+                is_warned(page, f"{view}, frozen")
+                picture(page, f"frozen-{view.partition('=')[0]}")
+            recovers(page, view)
+            silo.stop()
+            is_warned(page, f"{view}, stopped")
+            silo.start()
+            recovers(page, view)
+        zkwire.Client(silo.port).must(zkwire.put("/app", b"after the restart"))
+        sees(page, "after the restart")
+        assert script_errors(page) == [], page.complaints
+
+
+def test_silence_beside(*_):
+    """each view of `coord dashboard` says that its only server is stopped, and recovers by itself"""
+    with servers.Server("coord", [servers.WITHOUT_ORLEANS, f"Coord:MaxSessionTimeoutMs={SESSION_MS}"]) as silo:
+        fill(silo)
+        with beside([silo]) as page:
+            sees(page, "Figures")
+            show(page, "#locks", "/locks/report")
+            silo.stop()
+            for view in VIEWS:
+                page.run(f"location.hash = '#{view}'")
+                page.wait_for(f"document.querySelector('#tabs [aria-current]').hash === '#{view.partition('=')[0]}'"
+                              f" && {HAS_ASKED}", f"an answer in {view}")
+                assert page.run("!document.getElementById('lost').hidden || !!document.querySelector('.alarm')"), view
+                picture(page, f"beside-stopped-{view.partition('=')[0]}")
+            silo.start()
+            show(page, "#tree=%2Fapp", "host=db1")
+            recovers(page, "the tree")
+
+
+def test_deleted_namespace(*_):
+    """the page of a namespace says so when the namespace is deleted"""
+    silo, = servers.silos(1, ["Coord:Dashboard=true", f"Coord:NamespaceMemoryBytes={512 << 20}"])
+    with silo, Browser() as page:
+        coord = cli_tool.Coord(silo, "--key", str(silo.key))
+        coord("namespace", "create", "orders", "--members", "1")
+        Group.log_in(page, silo)
+        page.open(f"http://{servers.HOST}:{silo.admin_port}/namespaces/orders/dashboard/#tree")
+        sees(page, "Children")
+        coord("namespace", "delete", "orders", "--yes")
+        page.wait_for("document.getElementById('lost').innerText.includes('namespace')", "the warning")
+        assert script_errors(page) == [], page.complaints
+        return page.run("document.getElementById('lost').innerText")
+
+
 def test_phone(group, axe):
     """on a phone in the dark, as ann: her znode is shown; nothing is wider than the screen"""
     with Browser(390, 844) as page:
@@ -429,6 +609,8 @@ def test_lost_leader(group, axe):
         show(page, "#overview", "There is no leader")
         page.wait_for("document.querySelector('.warnings')?.innerText.includes('no leader')", "what it means")
         picture(page, "desktop-no-leader")
+        show(page, "#elections", "This silo has no leader now")
+        assert "no quorum" in page.run("import('./api.js').then((api) => api.endSession('0x1'))")
         third.kill()
         page.wait_for("document.querySelector('[role=alert]')?.innerText.includes('does not answer')", "the silence")
         picture(page, "desktop-silence")

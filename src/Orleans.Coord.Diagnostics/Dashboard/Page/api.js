@@ -48,10 +48,7 @@ async function ask(url, options) {
   }
   const isRefused = response.status === 401 || response.status === 403;
   if (isRefused && !host.isApplication) throw new LoginNeeded('The token is wrong, or the user is not the super user.');
-  const type = response.headers.get('Content-Type') ?? '';
-  // A silo answers with a sentence if it no longer has the page's namespace.
-  const answer = type.startsWith('application/json') ? JSON.parse(text)
-    : { error: type.startsWith('text/plain') && text.length < 300 ? text.trim() || null : null };
+  const answer = response.headers.get('Content-Type')?.startsWith('application/json') ? JSON.parse(text) : {};
   if (response.ok) return answer;
   // An application redirects to its login page when a login has ended.
   throw new Error(answer.error ?? (isRefused || response.type === 'opaqueredirect'

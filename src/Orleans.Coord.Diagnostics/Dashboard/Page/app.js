@@ -45,6 +45,7 @@ function showLogin(why) {
   clearTimeout(timer);
   current = null;
   warn(null);
+  main.setAttribute('aria-busy', 'false');
   tabs.hidden = logout.hidden = true;
   state.textContent = '';
   const token = el('input', { id: 'token', type: 'password', required: true, autocomplete: 'off',
@@ -96,6 +97,7 @@ async function refresh() {
     view.shownAt = new Date();
     grow(main);
   }
+  main.setAttribute('aria-busy', 'false');
   warn(error?.message);
   // A view that is costly to read is read less often.
   timer = setTimeout(refresh, Math.min(Math.max(PERIOD_MS, Date.now() - began), 2 * PERIOD_MS));
@@ -130,6 +132,7 @@ function open() {
   const title = path === '/' ? `${name[0].toUpperCase()}${name.slice(1)}` : path;
   document.title = `${title} – Orleans.Coord`;
   main.setAttribute('aria-label', title);
+  main.setAttribute('aria-busy', 'true');
   main.replaceChildren();
   current = views[name](main, { path, state, get, grid, linkTo });
   current.hash = location.hash;

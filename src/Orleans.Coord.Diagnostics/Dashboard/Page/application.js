@@ -7,7 +7,7 @@ const group = (title, facts) => el('section', { class: 'card' }, el('h3', { text
 
 function glance({ warnings }) {
   return el('section', { class: `card status ${warnings.length > 0 ? 'caution' : 'calm'}` },
-    el('div', {}, el('h2', { text: 'The servers answer' })),
+    el('div', {}, el('h2', { text: 'This application' })),
     warnings.length > 0 ? el('ul', { class: 'warnings' }, warnings.map((text) => el('li', { text })))
       : el('p', { class: 'fine', text: '✓ No problems found.' }));
 }

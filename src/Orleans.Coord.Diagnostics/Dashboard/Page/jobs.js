@@ -77,7 +77,8 @@ export function jobs(main, { state, get }) {
   const said = notice();
   const list = el('ul', { class: 'plain jobs' });
   main.append(el('h2', { text: 'Jobs' }),
-    el('p', { class: 'hint', text: 'The scheduled jobs of your applications. A job without hosts does not run.' }),
+    el('p', { class: 'hint', text: 'The scheduled jobs of your applications. A job without hosts does not run. '
+      + `Times are in your browser’s zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}.` }),
     summary, unread, said.element, list);
   let cards = new Map();
 

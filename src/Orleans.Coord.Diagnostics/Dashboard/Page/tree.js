@@ -232,8 +232,8 @@ export function tree(main, { path, state }) {
     data.show([isReadable, of?.mzxid], () => (isReadable ? dataCard(answer, closing(data)) : null));
     facts.show([of], () => of && stat(of));
     acl.show([answer.acl, of?.aversion, of?.czxid], () => aclCard(answer, closing(acl)));
-    removal.show([canDelete, of?.mzxid], () => (canDelete
-      ? el('button', { type: 'button', class: 'danger', text: 'Delete this znode', onclick: () => remove(of) }) : null));
+    removal.show([canDelete, of?.mzxid], () => (!canDelete ? null
+      : el('button', { type: 'button', class: 'danger', text: 'Delete this znode', onclick: () => remove(of) })));
 
     // A list that the reader has filtered or extended keeps its place.
     const isFirst = listedAt === null;

@@ -19,6 +19,9 @@ public static class FirstTree
             && ulong.TryParse(text.AsSpan(Word.Length), NumberStyles.HexNumber, null, out ulong mark) ? mark
         : throw Refusal.Damaged(Path.Combine(directory, FileNames.Imported), "its content has changed");
 
+    /// <summary>The mark of a snapshot with this index, and this digest of its state.</summary>
+    public static ulong MarkOf(long index, ulong digest) => (unchecked(digest + (ulong)index) << 1) | 1;
+
     /// <summary>Marks an owned directory as unusable until <see cref="Write"/>.</summary>
     /// <exception cref="StorageException">The file cannot be written.</exception>
     public static void Begin(string directory, IDisk disk) => TextFile.Write(disk, directory, FileNames.Unfinished, "");
@@ -33,7 +36,7 @@ public static class FirstTree
     {
         TextFile.Write(
             disk, directory, FileNames.Imported,
-            string.Create(CultureInfo.InvariantCulture, $"{Word}{(unchecked(digest + (ulong)index) << 1) | 1:x16}\n"));
+            string.Create(CultureInfo.InvariantCulture, $"{Word}{MarkOf(index, digest):x16}\n"));
         try
         {
             disk.Delete(Path.Combine(directory, FileNames.Unfinished));

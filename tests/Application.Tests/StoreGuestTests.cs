@@ -34,6 +34,21 @@ public sealed class StoreGuestTests
     }
 
     [Fact]
+    public async Task A_serializer_of_the_applications_own_gets_every_record_because_it_may_encrypt()
+    {
+        await using var cluster = new StoreCluster(_store);
+        cluster.Silo = static silo => silo.Services.AddSingleton<IGrainStorageSerializer>(new Reversing());
+        InProcessSiloHandle silo = await cluster.StartAsync();
+        await (await SourceOf(silo).GetAsync()).CreateAsync("/kept", new byte[] { 7 }).Soon();
+        await cluster.StopAsync(silo);
+        Assert.All(_store.Rows.Values, static row => Assert.False(row.Data?.ToArray() is [(byte)'{', ..]));
+
+        silo = await cluster.StartAsync();
+        await ServingAsync(silo);
+        Assert.Equal([7], (await (await SourceOf(silo).GetAsync()).GetAsync("/kept")).Data.ToArray());
+    }
+
+    [Fact]
     public async Task Records_of_the_first_format_are_read_if_the_application_writes_names_in_camel_case()
     {
         await using var cluster = new StoreCluster(_store);
@@ -94,6 +109,15 @@ public sealed class StoreGuestTests
         Assert.True(await NextTokenAsync(silo) > token);
         Assert.Empty(_store.DeadConnections);
         await Eventually.TrueAsync(() => cluster.Log.Has(1442, "has had no answer"), "the log tells of it");
+    }
+
+    private sealed class Reversing : IGrainStorageSerializer
+    {
+        public BinaryData Serialize<T>(T? input) =>
+            new(Enumerable.Reverse(BinaryData.FromObjectAsJson(input).ToArray()).ToArray());
+
+        public T? Deserialize<T>(BinaryData input) =>
+            new BinaryData(Enumerable.Reverse(input.ToArray()).ToArray()).ToObjectFromJson<T>();
     }
 }
 

@@ -133,6 +133,21 @@ public sealed class RunningServersTests : IDisposable
     }
 
     [Fact]
+    public async Task A_run_on_an_older_host_is_not_broken_by_a_pause()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordClient client = await server.ConnectAsync(_patient);
+        var state = new CoordValue(client, "/scheduled-jobs/Report");
+        await state.SetAsync("""
+            {"schedule":"@daily","timeZone":"UTC","after":"2020-01-01T00:00:00Z","last":{"runner":"old",
+            "scheduledFor":"2020-01-02T00:00:00Z","startedAt":"2020-01-02T00:00:00Z","outcome":"running"}}
+            """u8.ToArray());
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+        Assert.Equal(ExitCode.Conflict, await RunAsync("jobs", "--pause", "Report"));
+        Assert.Contains("Pause it after this run", Said, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task A_failed_or_overdue_job_fails_the_command_and_a_job_can_be_steered()
     {
         await using CoordTestServer server = await CoordTestServer.StartAsync();

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Orleans.Coord.Recipes.Tests;
 
 namespace Orleans.Coord.Server.Tests;
 

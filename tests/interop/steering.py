@@ -215,6 +215,11 @@ def test_older_host():
     def ticks():
         return len([line for line in silo.lines if line.startswith("tick")])
 
+    def pause():
+        with contextlib.suppress(AssertionError):
+            coord("jobs", "--pause", "Tick")
+        return jobs_of(coord)["Tick"]["paused"]
+
     older = upgrading.program_of(upgrading.PREVIOUS, "samples/ClusterDuties", "ClusterDuties")
     servers.build(servers.program_of("samples/ClusterDuties"))
     member, port = f"{HOST}:{servers.free_port()}", servers.free_port()
@@ -229,7 +234,7 @@ def test_older_host():
             coord.refused(CONFLICT, ["older release"], "jobs", "--run", "Tick")
             for is_resumed in (True, False):
                 before = len(silo.lines)
-                coord("jobs", "--pause", "Tick")
+                suite.eventually(pause, "a pause between two runs")
                 complaint = silo.await_line("does not hold the state of a job", before)
                 counted = ticks()
                 silo.await_line("does not hold the state of a job", complaint)

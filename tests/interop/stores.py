@@ -287,7 +287,12 @@ def test_growing(lab):
             assert token > max(fact.token for fact in cluster.facts)
             moved_back = save(server.admin_port, server.data / "admin-token")
 
-        # The store still has the old log. The second start must not import the snapshot again.
+        silo = cluster.start(**{"set:ImportSnapshot": moved_back})
+        cluster.wait(lambda: "has another log already" in silo.log.read_text(), "the refusal beside the old log")
+        cluster.scale(0)
+        lab.store.ask("FLUSHALL" if lab.store.kind == "redis" else "DELETE FROM OrleansStorage")
+
+        # The second start must not import the snapshot again.
         for event in ("[1450]", "[1451]"):
             silo = cluster.start(**{"set:ImportSnapshot": moved_back})
             cluster.settle()

@@ -90,6 +90,10 @@ internal sealed record JobState(
     /// <exception cref="NotSupportedException">The job's runner cannot follow it.</exception>
     public JobState? Obey(JobAction action, JobOrder order) => action switch
     {
+        // Such a runner takes any write to the znode for the loss of its run, which would then be repeated.
+        JobAction.Pause when Paused is null && !TakesOrders && Last is { IsUnderWay: true } =>
+            throw new NotSupportedException(
+                "The job is running on a host of an older release. Pause it after this run, or upgrade its hosts."),
         JobAction.Pause when Paused is null => this with { Paused = order },
         // What became due during the pause is not overdue.
         JobAction.Resume when Paused is not null => this with

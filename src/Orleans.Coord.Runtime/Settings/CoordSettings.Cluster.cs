@@ -56,8 +56,8 @@ internal sealed partial record CoordSettings
     public string Storage { get; init; } = "Disk";
 
     [Setting(
-        "A file from `coord snapshot save`. When the first silo starts, a log in a store takes its tree from that "
-        + "file, unless the log is newer",
+        "A file from `coord snapshot save`. A new log in a store takes its tree from that file. A store with "
+        + "another log is refused",
         Ways = Ways.Store)]
     public string ImportSnapshot { get; init; } = "";
 

@@ -31,7 +31,7 @@ internal static class ClockLeap
         };
         using DataDirectory directory = DataDirectory.Open(storage.Path, options, storage.Disk);
         CoordStateMachine tree = Replay(directory);
-        tree = SnapshotImport.TreeIfNewer(settings, tree.LastApplied, logger) ?? tree;
+        tree = SnapshotImport.TreeFor(settings, storage, tree.LastApplied, logger) ?? tree;
         long zxid = ImportTarget.ZxidAfter(tree.LastApplied);
         tree.Advance(zxid);
         var term = new Term(Math.Max(1, directory.Log.HardState.Term.Value));

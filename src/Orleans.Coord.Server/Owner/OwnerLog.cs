@@ -58,8 +58,7 @@ internal static partial class OwnerLog
     public static partial void Imports(ILogger logger, string file, long zxid);
 
     [LoggerMessage(
-        1451, LogLevel.Warning,
-        "The snapshot {File} is not imported, because the log is newer. Remove the setting ImportSnapshot. To replace "
-        + "the log with the snapshot, stop all silos, and delete the log's records")]
+        1451, LogLevel.Information,
+        "The log began with the snapshot {File}, so it is not imported again. Remove the setting ImportSnapshot")]
     public static partial void NotImported(ILogger logger, string file);
 }

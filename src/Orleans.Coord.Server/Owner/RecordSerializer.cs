@@ -9,21 +9,26 @@ using Orleans.Storage;
 namespace Orleans.Coord.Server.Owner;
 
 /// <summary>
-/// Gives the log's records one form, whatever serializer the application registers for its states, today or later.
-/// The form is JSON, because some providers store text.
+/// Gives the log's records one form, whichever of Orleans' serializers the application uses, today or later. The form
+/// is JSON, because some providers store text. A serializer of the application's own still gets the records, because
+/// it may encrypt them.
 /// </summary>
 /// <param name="others">The provider's own serializer, which keeps all other states.</param>
 internal sealed class RecordSerializer(IGrainStorageSerializer others) : IGrainStorageSerializer
 {
+    private readonly bool _isOrleans = others is JsonGrainStorageSerializer or OrleansGrainStorageSerializer
+        or SystemTextJsonGrainStorageSerializer;
+
     /// <summary>Puts this in front of a provider's serializer, whichever type its options have.</summary>
     public static void Register(IServiceCollection services, string provider) => services
         .AddSingleton(new Provider(provider))
         .AddTransient(typeof(IPostConfigureOptions<>), typeof(Setup<>));
 
     // Silos of an older release read the first format, and they use the provider's serializer.
-    public BinaryData Serialize<T>(T? input) => input is RecordState record && PackedRecord.Is(record.Bytes)
-        ? new(JsonSerializer.SerializeToUtf8Bytes(record))
-        : others.Serialize(input);
+    public BinaryData Serialize<T>(T? input) =>
+        _isOrleans && input is RecordState record && PackedRecord.Is(record.Bytes)
+            ? new(JsonSerializer.SerializeToUtf8Bytes(record))
+            : others.Serialize(input);
 
     public T? Deserialize<T>(BinaryData input)
     {

@@ -1,12 +1,13 @@
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Owner;
 
 /// <summary>
-/// Brings a tree from another way to run into a store, before anybody is served. The zxid then leaps above the
-/// snapshot's, so a setting that is left behind never imports it again.
+/// Brings a tree from another way to run into a store, before anybody is served. Only an empty log takes it. The log
+/// remembers its snapshot, so a setting that is left behind does no harm.
 /// </summary>
 internal static class SnapshotImport
 {
@@ -22,12 +23,14 @@ internal static class SnapshotImport
         }
     }
 
-    /// <summary>The snapshot's tree without its sessions; null if there is none, or if the log is newer.</summary>
+    /// <summary>The snapshot's tree without its sessions; null if there is none, or if the log began with it.</summary>
     /// <param name="settings">They name the snapshot, and the log's feature level.</param>
+    /// <param name="storage">Claimed. It gets the snapshot's mark.</param>
     /// <param name="logZxid">The newest zxid of the log.</param>
     /// <param name="logger">Learns which of the two is used.</param>
     /// <exception cref="StartupException">The snapshot cannot be used.</exception>
-    public static CoordStateMachine? TreeIfNewer(CoordSettings settings, long logZxid, ILogger logger)
+    public static CoordStateMachine? TreeFor(
+        CoordSettings settings, ReplicaStorage storage, long logZxid, ILogger logger)
     {
         if (settings.ImportSnapshot.Length == 0)
         {
@@ -36,8 +39,15 @@ internal static class SnapshotImport
 
         string file = Path.GetFullPath(settings.ImportSnapshot);
         CoordStateMachine saved = Read(file);
-        if (saved.LastApplied <= logZxid)
+        if (logZxid > 0)
         {
+            if (FirstTree.Read(storage.Path, storage.Disk) != FirstTree.MarkOf(saved.LastApplied, saved.Digest))
+            {
+                throw Refusal(
+                    file, "The store has another log already. To keep that log, remove the setting. To replace it, "
+                    + "stop all silos, and delete the log's records.");
+            }
+
             OwnerLog.NotImported(logger, file);
             return null;
         }
@@ -49,10 +59,14 @@ internal static class SnapshotImport
                 + "Delete the log's records, and remove the setting FeatureLevel.");
         }
 
+        if (ForeignTree.FaultOf(saved) is { } fault)
+        {
+            throw Refusal(file, fault);
+        }
+
         OwnerLog.Imports(logger, file, saved.LastApplied);
-        return ForeignTree.FaultOf(saved) is { } fault
-            ? throw Refusal(file, fault)
-            : saved.At(saved.LastApplied + 1, saved.LastTime, EnsembleConfig.None, saved.FeatureLevel);
+        FirstTree.Write(storage.Path, storage.Disk, saved.LastApplied, saved.Digest);
+        return saved.At(saved.LastApplied + 1, saved.LastTime, EnsembleConfig.None, saved.FeatureLevel);
     }
 
     private static CoordStateMachine Read(string file)

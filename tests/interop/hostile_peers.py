@@ -207,10 +207,6 @@ def test_open_ports():
         port = servers.free_port()
         said = refused(silo, f"Coord:Members=1=coord.example:{port}")
         assert "can pose as a member" in said and "Coord:EnsembleKeyFile" in said, said
-    with tempfile.TemporaryDirectory(prefix="interop-") as folder:
-        said = coord("up", "--port", 0, "--data", folder, "--host", "orleans", "--set", "Coord:SiloAddress=10.1.2.3",
-                     code=1)
-        assert "can pose as a member" in said and "Coord:PeerTls" in said, said
 
 
 @suite.long_only

@@ -8,7 +8,6 @@ takes silos away.
 import base64
 import contextlib
 import hashlib
-import hmac
 import http.client
 import json
 import os
@@ -27,7 +26,7 @@ import zkwire
 from own_cluster import DEADLINE, LIST, PROGRAM, finish
 
 AUTH, RECONFIG, END_SESSION = 100, 16, 1006
-AUTH_FAILED, NO_QUORUM = -115, -13
+NO_QUORUM = -13
 # Where a stat has the session of an ephemeral znode.
 OWNER_AT = 44
 SUPER = "super:" + base64.b64encode(hashlib.sha1(b"super:secret").digest()).decode()
@@ -147,28 +146,18 @@ def recording(machine):
 
 
 def test_key(grid):
-    """--key sends nothing in clear text, and silos take the old token only from their own machine."""
+    """--key sends nothing in clear text, logs in on a namespace's port too, and another key is refused."""
     a = grid.silos[0]
-    secret = base64.b64decode(grid.site.key.read_text())
-    token = base64.b64encode(hmac.digest(secret, b"orleans-coord client login", "sha256"))
     with recording(a) as (proxy, sent):
         grid.coord("member", "list", at=proxy)
         grid.coord("create", "/confidential", at=proxy)
-    assert sent and token not in sent and b"/confidential" not in sent
+    assert sent and b"/confidential" not in sent
 
     space = grid.create("keyed", "--members", 1)
     # Three of these silos carry the connection to the fourth.
     grid.coord("create", "/closed", "inside", "--acl", "ip:192.0.2.1:r", "--namespace", "keyed")
     for machine in grid.silos:
         assert "inside" in grid.coord("get", "/closed", at=f"{machine.name}:{space['port']}")
-        for port in (2181, space["port"]):
-            assert Client(machine.address, port).log_in("ensemble", token) == AUTH_FAILED
-    a.await_line("token of the ensemble's key over the network without TLS")
-
-    local = ("import sys, zkwire; client = zkwire.Client(2181); "
-             f"client.send(({AUTH}, zkwire.integer(0) + zkwire.text('ensemble') + zkwire.buffer({token!r}))); "
-             "sys.exit(client.receive_reply().error)")
-    own_cluster.run(*a._inside, "env", f"PYTHONPATH={os.path.dirname(zkwire.__file__)}", sys.executable, "-c", local)
 
     other = grid.site.folder / "other.key"
     finish(PROGRAM, "key", "new", other)

@@ -14,13 +14,17 @@ builder.UseOrleans(silo =>
 {
     var redis = ConfigurationOptions.Parse(given["redis"]!);
     string? postgres = given["postgres"];
-    if (given["Cluster:Members"] is not null)
+    bool hasOwnClustering = given["Cluster:Members"] is null || given.GetValue<bool>("Cluster:KeepClustering");
+    if (!hasOwnClustering)
     {
         silo.Configure<ClusterOptions>(ids => ids.ServiceId = "default");
+    }
+
+    if (given["Cluster:Members"] is not null)
+    {
         silo.UseCoordCluster(cluster => builder.Configuration.Bind("Cluster", cluster));
     }
 
-    bool hasOwnClustering = given["Cluster:Members"] is null || given.GetValue<bool>("Cluster:KeepClustering");
     if (hasOwnClustering && postgres is null)
     {
         silo.UseRedisClustering(table => table.ConfigurationOptions = redis);

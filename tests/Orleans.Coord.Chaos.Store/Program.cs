@@ -62,8 +62,9 @@ _ = hasHolders ? Holders.RunInsideAsync(builder.Services, host.Services, given["
 _ = Holders.RunCrowdAsync(builder.Services, host.Services, given["silo"]!, given.GetValue<int>("crowd"), stopping);
 if (!isIdle)
 {
-    IZnodeGrain znode = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IZnodeGrain>("/by-grain");
-    _ = CountAsync("by-grain", () => znode.EnsureAsync([]), () => znode.SetAsync([]));
+    // A new reference for each call, as the changelog asks for a rolling upgrade.
+    IZnodeGrain Znode() => host.Services.GetRequiredService<IGrainFactory>().GetGrain<IZnodeGrain>("/by-grain");
+    _ = CountAsync("by-grain", () => Znode().EnsureAsync([]), () => Znode().SetAsync([]));
     _ = CountAsync(
         "by-session", () => coord.Current.EnsurePathAsync("/by-session"),
         () => coord.Current.SetAsync("/by-session", default));

@@ -128,7 +128,7 @@ def test_members(records):
 def test_voters(records):
     """`Voters` is refused. With `--cluster`, the same ids and the same directories, the silos go on"""
     text = step("Silos with `Voters`")
-    listed = re.search(r"coord up --cluster (\S+) --key ensemble.key\n", text)[1]
+    listed, allowed = re.search(r"coord up --cluster (\S+) --key ensemble.key --allow (\S+)\n", text).groups()
     addresses = [f"{zkwire.HOST}:{servers.free_port()}" for _ in range(3)]
     port, offset = free_namespace_port()
     silos = []
@@ -140,7 +140,7 @@ def test_voters(records):
             assert "no longer exists" in refusal(with_data(servers.Server("coord", old), records / "voters/1"))
         silos.append(servers.Server("coord", [
             *without_removed(old, text), f"Coord:Cluster={on_this_machine(listed, addresses)}",
-            f"Coord:MemberAddress={address}"]))
+            f"Coord:MemberAddress={address}", f"Coord:AllowAnonymous={allowed}"]))
         write_key(silos[-1].key, KEY)
     with running([with_data(silo, records / f"voters/{number}") for number, silo in enumerate(silos, 1)]):
         require_whole(records / "voters", silos[0], at(port, port + 1, port + 2))
@@ -159,7 +159,7 @@ def keep_clustering(part, count):
         silos = []
         for number, member in enumerate(members):
             home = Path(folder) / str(number)
-            shutil.copytree(part / str(number + 1), home / "data")
+            told["DataDirectory"] = shutil.copytree(part / str(number + 1), home / "data")
             write_key(home / "ensemble.key", KEY)
             silos.append(ends.enter_context(samples.Sample(
                 "", f"--redis={redis.connection}", f"--port={servers.free_port()}",
@@ -207,6 +207,8 @@ def own(part, kind, connection):
 def test_owner_on_redis(records):
     """the rows of an application's owner that was killed need no step, on Redis"""
     with real_stores.Redis() as redis:
+        # Redis listens before it has made its files, and answers afterwards.
+        assert redis.ask("PING") == "PONG"
         redis.stop()
         # Redis loads this file in place of its log.
         shutil.copy(records / "owner-redis/dump.rdb", next(redis.folder.glob("appendonlydir/*.base.rdb")))

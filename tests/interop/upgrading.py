@@ -2,6 +2,7 @@
 """A rolling upgrade from the release before: two versions in one ensemble, under load, and the way back."""
 
 import base64
+import contextlib
 import os
 import shutil
 import subprocess
@@ -81,7 +82,7 @@ def followers_first(group):
 
 def exchange_all(kind):
     old, new = program_of(PREVIOUS), membership.Silo.program
-    with kind() as group:
+    with kind(["Coord:ContainerCheckMs=200"]) as group:
         begin(group, old)
         holders = [Holder(silo) for silo in group.silos.values()]
         with membership.Load(group):
@@ -93,7 +94,30 @@ def exchange_all(kind):
                 exchange(group, silo, program)
                 for holder in holders:
                     holder.resume(group, silo)
+                if program is new and silo is first:
+                    lead_older_members(group, silo)
         return f"from {PREVIOUS}"
+
+
+def lead_older_members(group, silo):
+    """A new member leads, so the old ones apply what it proposes by itself, such as the end of an empty container."""
+    def leads():
+        return silo.mode() == "leader" or subprocess.run(
+            ["./coord", "member", "transfer", str(silo.number), "--auth", membership.SUPER, "--servers",
+             f"{servers.HOST}:{silo.port}"], cwd=servers.REPOSITORY, capture_output=True).returncode == 0
+
+    def is_swept(port):
+        with contextlib.closing(zkwire.Client(port)) as client:
+            client.must(zkwire.sync("/"))
+            return client.call(zkwire.exists("/container")).error == zkwire.NO_NODE
+
+    group.wait(leads, f"silo {silo.number} to lead")
+    group.wait(lambda: all(each.mode() for each in group.silos.values()), "all members to serve")
+    with contextlib.closing(zkwire.Client(silo.port)) as client:
+        for write in (zkwire.create_container("/container"), zkwire.create("/container/child"),
+                      zkwire.delete("/container/child")):
+            client.must(write)
+    group.wait(lambda: all(map(is_swept, group.ports)), "all members to delete the empty container")
 
 
 def is_ready(silo):

@@ -36,7 +36,8 @@ builder.UseOrleans(silo =>
         cluster.Settings["NamespaceMemoryBytes"] = $"{512 << 20}";
         // On other machines, `coord` needs the key. Any setting can come from a variable such as Coord__AllowAnonymous.
         cluster.Settings["AllowAnonymous"] = "none";
-        foreach (IConfigurationSection setting in builder.Configuration.GetSection("Coord").GetChildren())
+        IConfiguration variables = new ConfigurationBuilder().AddEnvironmentVariables().Build();
+        foreach (IConfigurationSection setting in variables.GetSection("Coord").GetChildren())
         {
             cluster.Settings[setting.Key] = setting.Value;
         }

@@ -244,6 +244,7 @@ def test_older_host():
                     suite.eventually(lambda: ticks() > counted, "the job to go on")
             silo.stop()
         with start(None) as silo:
+            silo.await_line("^the silo runs")
             suite.eventually(lambda: jobs_of(coord).get("Tick", {}).get("state", {}).get("takesOrders"), "a new runner")
             assert jobs_of(coord)["Tick"]["paused"] and ticks() == 0
             coord("jobs", "--run", "Tick")

@@ -126,9 +126,12 @@ public sealed class Replica
         var answers = new Answers(
             options, raft, _tree, Counters, buffers, _lastResult, admins, _table, _local, _events, _scheduler, _replies,
             authenticator, _membership, _expiry);
+        _proof = _status.IsAlone && options.Raft.ConfirmReadsByWrite
+            ? new OwnerProof(options, raft, _raftWork, _clock, tickets, _table)
+            : null;
         _server = new RequestServer(
             options, _tree, _clock, _status, Counters, tickets, _lastResult, _table, _scheduler, _replies, writes,
-            barriers, _heartbeats, _local, answers, authenticator, _resending);
+            barriers, _heartbeats, _local, answers, authenticator, _resending, _proof);
         _committed = new CommittedEntries(
             options, raft, _tree, _lastResult, transport, _pace, proposals, _server, _replies, Apply);
         _attaching = new Attaching(
@@ -137,9 +140,6 @@ public sealed class Replica
         var joining = new Joining(raft, _raftWork, _tree, _clock, tickets, _lag, _heartbeats);
         _gate = new ServiceGate(
             options, raft, _tree, _clock, _status, _lag, _table, _local, _attaching, joining, _heartbeats, _membership);
-        _proof = _status.IsAlone && options.Raft.ConfirmReadsByWrite
-            ? new OwnerProof(options, raft, _raftWork, _clock, tickets, _table)
-            : null;
         _confirmations = new Confirmations(_tree, barriers, _heartbeats, joining, _server, _gate, _resending);
 
         _reports = options.PeerMemory is { } memory ? new CommitReports(memory) : null;

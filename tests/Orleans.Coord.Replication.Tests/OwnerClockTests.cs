@@ -19,7 +19,7 @@ public sealed class OwnerClockTests
         Assert.Equal(True + 4000, _clock.Correct(At(4000, aheadMs)).WallMs);
 
         // It is the only silo now, but its clock was never right.
-        _clock.Compare([], At(9000, aheadMs));
+        _clock.Alone(At(9000, aheadMs));
         Assert.Equal(True + 9000, _clock.Correct(At(9000, aheadMs)).WallMs);
         Assert.Equal(aheadMs, _clock.AheadMs(At(9000, aheadMs)));
     }
@@ -38,27 +38,17 @@ public sealed class OwnerClockTests
         Assert.Equal(True + 10, _clock.Correct(At(10, Wrong)).WallMs);
     }
 
-    [Fact]
-    public void A_jump_of_the_owners_clock_counts_only_if_the_others_have_jumped_too()
-    {
-        _clock.Correct(At(0, 0));
-        Assert.Equal(True + 10, _clock.Correct(At(10, Wrong)).WallMs);
-        _clock.Compare([True + 20], At(20, Wrong));
-        Assert.Equal(True + 30, _clock.Correct(At(30, Wrong)).WallMs);
-
-        _clock.Compare([True + Wrong + 40], At(40, Wrong));
-        Assert.Equal(True + Wrong + 50, _clock.Correct(At(50, Wrong)).WallMs);
-        Assert.Equal(0, _clock.AheadMs(At(50, Wrong)));
-    }
-
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void The_log_does_not_follow_a_clock_that_alone_has_gone_back(bool isThirdSiloSilent)
+    [InlineData(Wrong)]
+    [InlineData(-Wrong)]
+    public void A_jump_of_the_owners_clock_counts_only_if_it_is_the_only_silo(long jumpMs)
     {
         _clock.Correct(At(0, 0));
-        _clock.Compare(isThirdSiloSilent ? [True + 20, 0] : [True + 20], At(20, -Wrong));
-        Assert.Equal(True + 30, _clock.Correct(At(30, -Wrong)).WallMs);
+        Assert.Equal(True + 10, _clock.Correct(At(10, jumpMs)).WallMs);
+
+        _clock.Alone(At(40, jumpMs));
+        Assert.Equal(True + jumpMs + 50, _clock.Correct(At(50, jumpMs)).WallMs);
+        Assert.Equal(0, _clock.AheadMs(At(50, jumpMs)));
     }
 
     [Fact]

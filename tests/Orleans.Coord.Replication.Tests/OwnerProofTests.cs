@@ -42,6 +42,21 @@ public sealed class OwnerProofTests
     }
 
     [Fact]
+    public void Reads_wait_after_a_third_of_the_time_out_because_the_close_may_never_reach_the_client()
+    {
+        TestClient holder = _owner.Join(30_000);
+        _owner.AutoSync = false;
+        _owner.Pass(10_250);
+        ReadFor(holder, 1000);
+        Assert.False(holder.HasFrame);
+
+        _owner.AutoSync = true;
+        _owner.Pass(2000);
+        Assert.True(holder.HasFrame);
+        Assert.Null(holder.Closed);
+    }
+
+    [Fact]
     public void Fifteen_seconds_without_the_store_cost_a_session_of_thirty_no_connection()
     {
         TestClient holder = _owner.Join(30_000);

@@ -40,21 +40,10 @@ internal sealed class OwnerClock
         now.WallMs - KnownMs(now) is long aheadMs && Math.Abs(aheadMs) > GroupClock.ToleratedMs ? aheadMs : 0;
 
     /// <summary>
-    /// Lets the log follow a jump of the owner's wall clock if most silos' clocks agree with it. That is so after the
-    /// machines have slept, because their monotonic clocks stood still meanwhile.
+    /// The owner is the only silo. Like a single member, it then lets the log follow a jump of its wall clock, as after
+    /// the machine has slept. A clock that was wrong from the take-over on does not count.
     /// </summary>
-    /// <param name="wallsMs">The wall clocks of all other running silos.</param>
-    /// <param name="now">This silo's clocks.</param>
-    public void Compare(IEnumerable<long> wallsMs, in TurnTime now)
-    {
-        // Half of them are too few. A clock that went back alone would end leases early when it is set right again.
-        long ownMs = now.WallMs;
-        int lead = 1 + wallsMs.Sum(wallMs => Math.Abs(wallMs - ownMs) <= GroupClock.ToleratedMs ? 1 : -1);
-        if (_hasSetTime && lead > 0)
-        {
-            _baseMs = now.WallMs - now.MonotonicMs;
-        }
-    }
+    public void Alone(in TurnTime now) => _baseMs = _hasSetTime ? now.WallMs - now.MonotonicMs : _baseMs;
 
     /// <summary>The time for the owner's turn: this silo's own, unless its wall clock is far from the log's.</summary>
     public TurnTime Correct(in TurnTime now)

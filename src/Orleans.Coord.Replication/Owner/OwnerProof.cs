@@ -9,7 +9,8 @@ namespace Orleans.Coord.Replication.Owner;
 /// <remarks>
 /// Each write to the store is a proof, because the head's etag fences it. The next owner's claim comes after the last
 /// write that succeeded, and gives every session a full time-out. So a client learns in time if it loses its connection
-/// two thirds of a time-out after that write began.
+/// two thirds of a time-out after that write began. But the close may never arrive, and a client then waits for two
+/// thirds of a time-out after its last answer. So the answers end after one third.
 /// </remarks>
 internal sealed class OwnerProof(
     ReplicaOptions options, RaftNode raft, RaftWork raftWork, ReplicaTime clock, Tickets tickets, ClientTable table)
@@ -24,6 +25,9 @@ internal sealed class OwnerProof(
 
     /// <summary>When <see cref="Tick"/> has something to do, on the monotonic clock.</summary>
     public long DueMs => table.Count == 0 ? long.MaxValue : Math.Max(_provenMs + _everyMs, _checkedMs + (_everyMs / 4));
+
+    /// <summary>Whether the last proof is too old to answer a session's reads.</summary>
+    public bool IsLateFor(ClientSession session) => IsOlderThan(options.TimeoutOf(session.Request) / 3);
 
     /// <summary>The log was given a write.</summary>
     public void Issued(long token) => _writing ??= (token, clock.Now.MonotonicMs);
@@ -54,7 +58,8 @@ internal sealed class OwnerProof(
         }
     }
 
-    private bool IsInDanger(ClientSession session) =>
-        clock.Now.MonotonicMs - _provenMs > options.TimeoutOf(session.Request) * 2L / 3
+    private bool IsInDanger(ClientSession session) => IsOlderThan(options.TimeoutOf(session.Request) * 2L / 3);
+
+    private bool IsOlderThan(long ms) => clock.Now.MonotonicMs - _provenMs > ms
         && !(Plants.Built && options.Has(ReplicaFaults.ServeWithoutProof));
 }

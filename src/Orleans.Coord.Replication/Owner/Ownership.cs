@@ -98,10 +98,12 @@ internal sealed class Ownership(OwnerNote own)
     public LogMemory Memory { get; private set; } = LogMemory.None;
 
     /// <summary>
-    /// Whether a running silo has seen the head's owner serve. If none has, nobody can tell whether the store has lost
-    /// writes. Whoever claims such a head must raise the zxid to the clock before it serves.
+    /// Whether the head is sure to have its owner's last write. A running silo must have seen that owner serve, and the
+    /// owner must not have crashed, because a store that fails with it may lose writes that only the owner knew of.
+    /// Whoever claims another head must raise the zxid to the clock before it serves.
     /// </summary>
-    public bool IsHeadKnown => Head?.Mark.Epoch == Memory.ServedEpoch;
+    public bool IsHeadKnown =>
+        Head?.Mark.Epoch == Memory.ServedEpoch && (Head.Note.IsReleased || Head.Note.Silo == own.Silo);
 
     /// <summary>
     /// What this silo writes when it claims. The level stays, so that older silos can serve again after a newer one.

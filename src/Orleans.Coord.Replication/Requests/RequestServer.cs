@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using Orleans.Coord.Jute;
+using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Replication;
@@ -12,7 +13,7 @@ internal sealed class RequestServer(
     ReplicaOptions options, CurrentTree tree, ReplicaTime clock, ReplicaStatus status, ReplicaCounters counters,
     Tickets tickets, ApplyResult lastResult, ClientTable table, Scheduler scheduler, ReplyRoom replies,
     SessionWrites writes, Barriers barriers, Heartbeats heartbeats, LocalSessions local, Answers answers,
-    Authenticator authenticator, Resending resending)
+    Authenticator authenticator, Resending resending, OwnerProof? proof)
 {
     private const string ForgedReason =
         "the log has a write in its name that it has not sent. Somebody may pose as a member";
@@ -271,6 +272,11 @@ internal sealed class RequestServer(
 
     private Wait TryAnswer(ClientSession session, in PendingRequest request)
     {
+        if (proof?.IsLateFor(session) == true)
+        {
+            return Wait.Log;
+        }
+
         if (!scheduler.MayReadMuch && answers.MayBeLarge(session, request) && !scheduler.TryAdmit(session))
         {
             return Wait.ReplyBudget;

@@ -24,7 +24,9 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
 
     private const string FoundingAdvice =
         "This member has no data. A new group begins only when all its first members run with empty directories, so "
-        + "start them all. If the group has run before, mount this member's disk, or start the members that have data";
+        + "start them all. If they all run and wait, and the group has never served, stop them, empty their "
+        + "directories, and start them again. If the group has run before, mount this member's disk, or start the "
+        + "members that have data";
 
     private const string AllVotesAdvice =
         "After `coord recover --accept-rollback`, the first election needs every voter. Run that command on each, and "

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
@@ -18,10 +19,11 @@ internal static class ClockLeap
     /// <summary>Leaps, and returns the new zxid. After a crash, the log has either the old zxid or the new.</summary>
     /// <param name="settings">Checked settings.</param>
     /// <param name="storage">Claimed, and perhaps empty. No replica runs on it.</param>
+    /// <param name="now">The log's time, because this silo's clock may be wrong.</param>
     /// <param name="logger">Learns of an import.</param>
     /// <exception cref="StartupException">The snapshot that the settings name cannot be imported.</exception>
     /// <exception cref="StorageException">The log cannot be read or written.</exception>
-    public static long Make(CoordSettings settings, ReplicaStorage storage, ILogger logger)
+    public static long Make(CoordSettings settings, ReplicaStorage storage, DateTimeOffset now, ILogger logger)
     {
         WalOptions options = ReplicaHost.WalOptionsOf(settings) with
         {
@@ -32,7 +34,7 @@ internal static class ClockLeap
         using DataDirectory directory = DataDirectory.Open(storage.Path, options, storage.Disk);
         CoordStateMachine tree = Replay(directory);
         tree = SnapshotImport.TreeFor(settings, storage, tree.LastApplied, logger) ?? tree;
-        long zxid = ImportTarget.ZxidAfter(tree.LastApplied);
+        long zxid = FirstZxids.After(tree.LastApplied, now);
         tree.Advance(zxid);
         var term = new Term(Math.Max(1, directory.Log.HardState.Term.Value));
         ImportTarget.Replace(

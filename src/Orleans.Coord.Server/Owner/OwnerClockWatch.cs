@@ -1,10 +1,9 @@
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Grains.Owner;
 using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server.Owner;
 
-/// <summary>Asks the other silos when the owner's wall clock is far from the log's time, and reports it.</summary>
+/// <summary>Reports an owner whose wall clock is far from the log's time.</summary>
 internal static class OwnerClockWatch
 {
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(5);
@@ -14,15 +13,9 @@ internal static class OwnerClockWatch
     {
         for (bool hasTold = false; ; await Task.Delay(_period, over))
         {
-            if (clock.AheadMs != 0)
+            if (!silos.Active.Any())
             {
-                Task<OwnerReport?>[] calls = [.. silos.Active.Select(silos.AskAsync)];
-                await ((Task)Task.WhenAll(calls)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                over.ThrowIfCancellationRequested();
-
-                // A silo that does not answer counts against the jump.
-                clock.Compare(
-                    [.. calls.Select(static call => call.IsCompletedSuccessfully ? call.Result?.WallMs ?? 0 : 0)]);
+                clock.Alone();
             }
 
             long aheadMs = clock.AheadMs;

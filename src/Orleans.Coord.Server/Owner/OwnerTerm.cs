@@ -73,7 +73,8 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
         settings = settings with { FeatureLevel = note.Level };
         if (!isKnown)
         {
-            await OnOwnThread(() => ClockLeap.Make(settings, storage, loggers.CreateLogger(OwnerLog.Category)));
+            DateTimeOffset now = DateTimeOffset.FromUnixTimeMilliseconds(clock.Correct().WallMs);
+            await OnOwnThread(() => ClockLeap.Make(settings, storage, now, loggers.CreateLogger(OwnerLog.Category)));
         }
 
         Silo = await OnOwnThread(() => RunningSilo.Open(

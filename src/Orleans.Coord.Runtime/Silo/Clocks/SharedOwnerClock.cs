@@ -24,8 +24,8 @@ internal sealed class SharedOwnerClock
     /// <inheritdoc cref="OwnerClock.Heard"/>
     public void Heard(IReadOnlyList<(long WallMs, long? KnownMs)> answers) => Tell(now => _clock.Heard(answers, now));
 
-    /// <inheritdoc cref="OwnerClock.Compare"/>
-    public void Compare(IReadOnlyList<long> wallsMs) => Tell(now => _clock.Compare(wallsMs, now));
+    /// <inheritdoc cref="OwnerClock.Alone"/>
+    public void Alone() => Tell(now => _clock.Alone(now));
 
     private T Ask<T>(Func<OwnerClock, TurnTime, T> question)
     {

@@ -4,7 +4,7 @@
 //
 // On several machines, with a key from `coord key new ensemble.key`:
 //
-//     OwnCluster silo   --members a,b,c --key ensemble.key --data data      on a, b and c
+//     OwnCluster silo   --members a,b,c --key ensemble.key --data /srv/own  on a, b and c
 //     OwnCluster silo   --members a,b,c --key ensemble.key                  a further silo, which keeps no data
 //     OwnCluster count  --members a,b,c --key ensemble.key                  a client that calls the counter
 //     OwnCluster znodes --members a,b,c --key ensemble.key                  a client with a lock and a znode
@@ -22,7 +22,9 @@ if (args is not [("silo" or "count" or "znodes") and var role, .. var options])
     return await Demo.RunAsync();
 }
 
-HostApplicationBuilder builder = Host.CreateApplicationBuilder(options);
+// Started in the repository, it would otherwise read the appsettings.json of `coord up`.
+HostApplicationBuilder builder = Host.CreateApplicationBuilder(
+    new HostApplicationBuilderSettings { Args = options, ContentRootPath = AppContext.BaseDirectory });
 builder.Logging.SetMinimumLevel(LogLevel.Warning);
 ConfigurationManager given = builder.Configuration;
 if (role == "silo")

@@ -4,7 +4,7 @@
 //
 // On the machines a, b and c, with a key from `coord key new ensemble.key`:
 //
-//     Tenants silo --members a,b,c --key ensemble.key --data data       without --data, a silo that carries none
+//     Tenants silo --members a,b,c --key ensemble.key --data /srv/own   without --data, a silo that carries none
 //
 // Such a silo reads commands: add TENANT, bill TENANT, lock TENANT, unlock TENANT, remove TENANT, list.
 using System.Net;

@@ -97,6 +97,12 @@ public sealed partial class CoordStateMachine
     /// <summary>The zxid of the last restore or change of members.</summary>
     public long ConfigZxid => Tree.Find(Reconfiguration.ConfigPath)?.Fields.Mzxid ?? 0;
 
+    /// <summary>
+    /// The zxid at which this tree was founded. Snapshots, imports and recoveries keep it, so it tells the trees of
+    /// different ensembles apart. It is 0 for a tree that did not begin with <see cref="FoundedAt"/>.
+    /// </summary>
+    public long FoundingZxid => Tree.Find(Reconfiguration.ConfigPath)?.Czxid ?? 0;
+
     /// <summary>Reads the records that the next requests need, before these are served.</summary>
     public Prefetch Prefetch => Tree.Prefetch;
 
@@ -188,6 +194,16 @@ public sealed partial class CoordStateMachine
 
     // Snapshots from before feature levels are at the level that adds nothing to the digest.
     private ulong LevelDigest => (ulong)(FeatureLevel - FeatureLevels.Extensions);
+
+    /// <summary>Creates the empty tree with which an ensemble begins.</summary>
+    public static CoordStateMachine FoundedAt(long zxid)
+    {
+        var tree = new ZnodeTree();
+        Znode config = tree.Find(Reconfiguration.ConfigPath)!.Value;
+        tree.SetOrigin(config, config.ToStat() with { Czxid = zxid, Mzxid = zxid, Pzxid = zxid }, createdChildren: 0);
+        tree.EndEntry();
+        return FromImport(tree, zxid, 0, FeatureLevels.First);
+    }
 
     /// <summary>Shows all znodes to a visitor, parents before their children.</summary>
     public void Visit(ZnodeVisitor visitor) => VisitedZnode.Visit(Tree, visitor);

@@ -94,7 +94,7 @@ def test_one_silo(folder):
     with servers.Server("coord", [FREELY], super_digest=DIGEST) as server:
         client = zkwire.Client(server.port)
         fill(client)
-        content, _ = take(server)
+        content, zxid = take(server)
         change(client)
         status, answer = restore(server, content)
         assert status == 200 and answer["error"] is None, answer
@@ -107,6 +107,7 @@ def test_one_silo(folder):
         assert again.call(zkwire.get("/later")).error == -101
         again.close()
         (folder / "snapshot").write_bytes(content)
+        (folder / "zxid").write_text(str(zxid))
         return f"{len(content)} bytes"
 
 
@@ -115,12 +116,15 @@ def test_import(folder):
     data = folder / "imported"
     subprocess.run(["./coord", "import", "--from-snapshot", folder / "snapshot", "--data", data],
                    cwd=servers.REPOSITORY, check=True, stdout=subprocess.DEVNULL)
-    server = servers.Server("coord")
+    server = servers.Server("coord", super_digest=DIGEST)
     shutil.rmtree(server.data)
     shutil.copytree(data, server.data)
     with server:
         # A client may have seen many writes that came after the snapshot.
-        check(server, 1_000_000_000)
+        check(server, int((folder / "zxid").read_text()) + 100_000)
+        # It continues the old ensemble, so it takes that one's snapshots.
+        status, answer = restore(server, (folder / "snapshot").read_bytes())
+        assert status == 200, answer
 
 
 @suite.long_only

@@ -143,12 +143,19 @@ internal sealed class SnapshotAdmin(
                 + "Coord:MaxTreeBytes. Nothing was restored.");
         }
 
-        (bool leads, ReplicaId leader, bool fits) = await pump.AskAsync(replica => (
-            replica.Raft.Role == RaftRole.Leader, replica.Raft.Leader, replica.Machine.MayTakeOver(machine)));
+        (bool leads, ReplicaId leader, bool fits, long founded) = await pump.AskAsync(replica => (
+            replica.Raft.Role == RaftRole.Leader, replica.Raft.Leader, replica.Machine.MayTakeOver(machine),
+            replica.Machine.FoundingZxid));
+        // Zxids come from the clock, so those of any older ensemble look like this one's past. A namespace may take
+        // a copy of another tree.
+        bool isForeign = founded != machine.FoundingZxid && !settings.IsOfNamespace;
         string? refusal = !leads
             ? (leader == ReplicaId.None
                 ? "There is no leader now, and a restore needs one. Try again later."
                 : $"Only the leader can restore a snapshot. Send it to member {leader.Value}.")
+            : isForeign
+            ? "The snapshot belongs to another ensemble. Create a new ensemble from it: ./coord import "
+                + "--from-snapshot. Nothing was restored."
             : !fits
             ? $"The snapshot stands at zxid 0x{machine.LastApplied:x}, which this ensemble has not reached. It belongs "
                 + "to another ensemble, or to a later state. Create a new ensemble from it: ./coord import "

@@ -32,8 +32,7 @@ internal static class Founding
         if (directory.Log.LastIndex.Value == 0)
         {
             long zxid = Math.Max(FirstZxids.At(DateTimeOffset.UtcNow), FirstZxids.OfClock);
-            CoordStateMachine empty = new CoordStateMachine().At(zxid, 0, EnsembleConfig.None, FeatureLevels.First);
-            ImportTarget.Begin(directory, founders, empty, _termOfEmptyTree);
+            ImportTarget.Begin(directory, founders, CoordStateMachine.FoundedAt(zxid), _termOfEmptyTree);
         }
     }
 

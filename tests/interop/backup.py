@@ -180,7 +180,9 @@ def back_up_to(kind):
     with tempfile.TemporaryDirectory(prefix="interop-") as folder, kind(Path(folder)) as address:
         place = ["--from", "s3://backups/coord", "--s3-endpoint", address]
         settings = {"To": "s3://backups/coord", "S3Endpoint": address, "IntervalMs": 200, "SnapshotIntervalMs": 1000}
-        with servers.Server("coord", [f"Coord:Backup:{name}={value}" for name, value in settings.items()]) as silo:
+        # Without Orleans, the tree has only ZooKeeper's znodes and this test's.
+        extra = [servers.WITHOUT_ORLEANS, *(f"Coord:Backup:{name}={value}" for name, value in settings.items())]
+        with servers.Server("coord", extra) as silo:
             client = zkwire.Client(silo.port)
             # A store may take seconds for its first answer, and the backup begins only then.
             suite.eventually(lambda: figure(silo, "coord_backup_zxid") > 0, "the backup to begin", DEADLINE)

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """A crashed holder's lock moves after its disconnect grace, a living holder keeps its own, and singletons move at once.
 
 Most holders have sessions of an hour, so only the grace can move their locks. `--trials` is the number of kills, and of

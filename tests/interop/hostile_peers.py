@@ -28,7 +28,7 @@ import zkwire
 DEADLINE = membership.DEADLINE
 RAFT, FORWARD = 1, 2
 APPEND, HEARTBEAT = 5, 7
-LEVEL = 3
+LEVEL = 13
 WELCOME = 0
 MAX_GUESTS = 16
 
@@ -135,8 +135,8 @@ def crc32c(data, crc=0):
 
 
 def greeting(sender, receiver, incarnation, port=0, name=b"coord"):
-    body = (struct.pack(">4sHHBBBBQH", b"OCPL", 3, 0, 0, sender, receiver, len(name), incarnation, port)
-            + struct.pack(">qQqB", 0, 0, 0, 0) + bytes(32) + name)
+    body = (struct.pack(">4sHHBBBBQH", b"OCPL", 4, 0, 0, sender, receiver, len(name), incarnation, port)
+            + struct.pack(">qQqB", 0, 0, 0, 0) + bytes(32) + bytes(8) + name)
     body = body[:6] + struct.pack(">H", len(body) + 4) + body[8:]
     return body + struct.pack(">I", crc32c(body))
 

@@ -134,6 +134,11 @@ def check(source, target):
 def compare(source, target):
     """The same for a target that runs."""
     ours = read_all(target.port)
+    if "/zookeeper/orleans" in ours:
+        # The silos of a cluster add their own znodes, which also changes the stat of /zookeeper.
+        ours = {path: znode for path, znode in ours.items() if not path.startswith("/zookeeper/orleans")}
+        data, stat, acl = ours["/zookeeper"]
+        ours["/zookeeper"] = data, stat._replace(cversion=stat.cversion - 1, pzxid=0), acl
     different = sorted(path for path in source.znodes.keys() | ours.keys()
                        if source.znodes.get(path) != ours.get(path))
     assert not different, [(path, source.znodes.get(path), ours.get(path)) for path in different[:3]]

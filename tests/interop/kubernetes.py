@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """The image, and Helm's and Kustomize's manifests: before a real API server, then on a cluster of three nodes."""
 
 import contextlib

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """Applications on the three nodes of kubernetes.py: a StatefulSet with `UseCoordCluster`, and a plain Deployment whose
 log is in its grain storage. Both run the manifests of their samples."""
 

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """What an operator does with the Debian package: machines with systemd, and the steps of the documents."""
 
 import contextlib

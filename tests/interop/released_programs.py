@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """The samples and the template of the last release compile with today's code, and run on today's silo.
 
 They are unchanged, except where the changelog has a step.

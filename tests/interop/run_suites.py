@@ -232,7 +232,7 @@ NEEDS = {
     "lease_model.py": ("spin", "gcc", "libc6-dev"),
     "chaos.py": ("iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo"),
     "promises.py": ("iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo", "redis-server", "libfaketime"),
-    "stores.py": ("redis-server",),
+    "stores.py": ("python3-kazoo", "redis-server"),
     "power_cut.py": ("e2fsprogs", "strace"),
     "kubernetes.py": ("buildah", "containerd"),
     "kubernetes_applications.py": ("buildah", "containerd", "redis-server"),

@@ -1,4 +1,4 @@
-#!/usr/bin/env python3
+#!/usr/bin/python3
 """`CoordSiloOptions.GrainStorage` on real stores, through Orleans' own providers.
 
 Without --long, one short test runs on Redis. The logs of a test that failed stay in artifacts/chaos/stores.

@@ -36,8 +36,9 @@ SCRIPT = [
         ("ls /missing", r"Node does not exist: /missing\n"),
         ("ls -s /queue", r"\[s-0000000000, s-0000000001\]\n" + STAT + r"cversion = 2\n(?s:.*)numChildren = 2\n")]),
     ("ls -R", [
-        ("ls -R /", r"/\n/a\n/box\n/e\n/queue\n/ttl\n/zookeeper\n"
-                    r"/queue/s-0000000000\n/queue/s-0000000001\n/zookeeper/config\n/zookeeper/quota\n")]),
+        # The silos of a cluster keep their own znodes below /zookeeper/orleans.
+        ("ls -R /", r"/\n/a\n/box\n/e\n/queue\n/ttl\n/zookeeper\n/queue/s-0000000000\n/queue/s-0000000001\n"
+                    r"/zookeeper/config\n(/zookeeper/orleans\n)?/zookeeper/quota\n(/zookeeper/orleans/.+\n)*")]),
     ("get -s", [
         ("get /a", r"one\n"),
         ("get -s /a", "one\n" + STAT + "cversion = 0\ndataVersion = 0\naclVersion = 0\n"

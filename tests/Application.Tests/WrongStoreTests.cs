@@ -121,7 +121,7 @@ public sealed class StoreSuccessionTests
         old = await cluster.StartAsync();
         await StoreClusterTests.NextTokenAsync(old);
         await cluster.StopAsync(newer);
-        await SaysAsync(old, "this silo knows only 12");
+        await SaysAsync(old, "this silo knows only 13");
     }
 }
 

@@ -305,7 +305,7 @@ public sealed class ExtensionTests
         await connection.SendEventAsync(WatchEventKind.Deleted, "/root/a/b");
         await AnswerAsync(since: 20, upTo: 30, more: false, (25, 2, "/root/a/b"));
         Assert.True(await next.Soon());
-        Assert.Equal(new WatchEvent(WatchEventKind.Deleted, "/a/b", 25), changes.Current);
+        Assert.Equal(new WatchEvent(WatchEventKind.Deleted, "/a/b", 25) { Time = 25_000 }, changes.Current);
 
         next = changes.MoveNextAsync().AsTask();
         await connection.SendEventAsync(WatchEventKind.Created, "/root/a/b");
@@ -330,8 +330,7 @@ public sealed class ExtensionTests
 
                 writer.WriteLong(upTo);
                 writer.WriteBool(more);
-                // Members of an older version send no times.
-                for (int i = 0; i < found.Length && more; i++)
+                for (int i = 0; i < found.Length; i++)
                 {
                     writer.WriteLong(found[i].Zxid * 1000);
                 }

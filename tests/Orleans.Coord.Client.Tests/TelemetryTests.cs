@@ -45,11 +45,15 @@ public sealed class TelemetryTests
         Task<ZnodeData?> missing = client.TryGetAsync("/telemetry-a");
         await connection.ReplyAsync(await connection.ExpectAsync(OpCode.GetData), CoordErrorCode.NoNode);
         Assert.Null(await missing.Soon());
+        Task<ZnodeData?> refused = client.TryGetAsync("/telemetry-c");
+        await connection.ReplyAsync(await connection.ExpectAsync(OpCode.GetData), CoordErrorCode.NoAuth);
+        await Assert.ThrowsAnyAsync<CoordException>(() => refused.Soon());
         Task<Stat> set = client.SetAsync("/telemetry-b", default);
         await connection.ReplyAsync(await connection.ExpectAsync(OpCode.SetData), 1, Bodies.OfStat());
         await set.Soon();
 
-        Assert.Contains(("coord/GetData", "/telemetry-a", (object?)"NoNode"), spans);
+        Assert.Contains(("coord/GetData", "/telemetry-a", null), spans);
+        Assert.Contains(("coord/GetData", "/telemetry-c", (object?)"NoAuth"), spans);
         Assert.Contains(("coord/SetData", "/telemetry-b", null), spans);
         (double seconds, Dictionary<string, object?> tags) = Assert.Single(
             durations, duration => Equals(duration.Tags["rpc.method"], "coord/SetData") && IsOf(server, duration.Tags));

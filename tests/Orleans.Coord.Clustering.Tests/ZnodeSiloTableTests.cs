@@ -88,7 +88,7 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
     }
 
     [Fact]
-    public async Task Heartbeats_reach_the_table_only_while_a_silo_of_the_last_release_runs()
+    public async Task Heartbeats_do_not_rewrite_the_table()
     {
         var table = new StoredMembershipTable(_store);
         MembershipEntry silo = await JoinAsync(table, 1, SiloStatus.Active, DateTime.UtcNow.AddDays(-1));
@@ -104,10 +104,6 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
         silo.IAmAliveTime = DateTime.UtcNow.AddHours(-2);
         await table.UpdateIAmAlive(silo);
         Assert.True((await table.ReadAll()).Members[0].Item1.IAmAliveTime > silo.IAmAliveTime.AddHours(1));
-
-        await _clients.Current.CreateAsync($"{_path}-present/127.0.0.1:22222@7");
-        await table.UpdateIAmAlive(silo);
-        Assert.Equal(silo.IAmAliveTime, (await _store.ReadAsync()).Silos[0].Alive);
     }
 
     [Fact]

@@ -44,7 +44,8 @@ public sealed class GuestTests
         Pester();
 
         byte level = (byte)(FeatureLevels.Latest + 1);
-        byte[] command = [(byte)((level << 4) | 1), 1, 2];
+        byte[] command = [1, 1, 0, 0];
+        CommandCodec.SetLevel(command, level);
         Entry[] future = [new(new LogIndex(1), new Term(1), EntryKind.Command, command)];
         Say(joiner, new Append(_guest, joiner.Id, new Term(1), default, default, default, future), level);
         Assert.Contains("would stop this one", joiner.Blamed[^1].Reason);

@@ -389,7 +389,8 @@ public sealed class UntrueMessageTests
     private void SendEntryOfTheFuture(ReplicaId from, Term term)
     {
         byte level = (byte)(FeatureLevels.Latest + 1);
-        byte[] command = [(byte)((level << 4) | 1), 1, 2];
+        byte[] command = [1, 1, 0, 0];
+        CommandCodec.SetLevel(command, level);
         LogIndex last = _follower.Replica.Raft.Log.LastIndex;
         Entry[] entries = [new Entry(last.Next, term, EntryKind.Command, command)];
         byte[] append = Bytes(new Append(from, _follower.Id, term, last, Term, last.Next, entries));

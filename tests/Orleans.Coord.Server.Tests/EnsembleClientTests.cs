@@ -32,8 +32,7 @@ public sealed class EnsembleClientTests
     [Fact]
     public async Task Members_come_and_go_by_the_clients_word_in_the_version_that_was_read()
     {
-        // Alone, so that nobody has to agree; an observer that is not there changes nothing about that.
-        await using CoordTestCluster cluster = await CoordTestCluster.StartAsync(1, options =>
+        await using CoordTestCluster cluster = await CoordTestCluster.StartAsync(2, options =>
         {
             options.Settings["ReconfigEnabled"] = "true";
             options.Settings["SuperDigest"] = "super:D/InIHSb7yEEbrWz8b9l71RjZJU=";
@@ -41,20 +40,20 @@ public sealed class EnsembleClientTests
         await using CoordClient client = await cluster.ConnectAsync(Patiently);
         await client.AddAuthAsync(CoordAuth.Digest("super", "test"));
         CoordEnsemble before = await client.GetConfigAsync();
-        Assert.Equal(1, Assert.Single(before.Members).Id);
+        Assert.Equal([1, 2], before.Members.Select(static member => (int)member.Id));
         await using IAsyncEnumerator<CoordEnsemble> changes = client.WatchConfigAsync().GetAsyncEnumerator();
         Assert.True(await changes.MoveNextAsync());
 
-        const string Observer = "server.2=b.example:2888:3888:observer;b.example:2181";
+        const string Observer = "server.3=b.example:2888:3888:observer;b.example:2181";
         CoordException refused = await Assert.ThrowsAsync<CoordException>(
             () => client.ReconfigAsync([Observer], version: before.Version + 1));
         Assert.Equal(CoordErrorCode.BadVersion, refused.Code);
         CoordEnsemble after = await client.ReconfigAsync([Observer], version: before.Version);
-        Assert.Equal(Observer, after.Members[1].ToString());
+        Assert.Equal(Observer, after.Members[2].ToString());
         Assert.True(await changes.MoveNextAsync());
         Assert.Equal(after.Version, changes.Current.Version);
 
-        Assert.Equal(before.Members, (await client.ReconfigAsync(leaving: [2])).Members);
+        Assert.Equal(before.Members, (await client.ReconfigAsync(leaving: [3])).Members);
     }
 
     private static void Patiently(CoordClientOptions options)

@@ -239,7 +239,7 @@ public sealed class OwnSiloTests : IDisposable
             {
                 coord.Members = "a.example,b.example,c.example";
                 coord.KeyFile = "ensemble.key";
-                coord.DataDirectory = "data";
+                coord.DataDirectory = "/var/lib/shop/coord";
                 coord.KeepClustering = true;
             }));
         });

@@ -62,6 +62,7 @@ public sealed class CoordJobs(CoordDataSource source)
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <returns>False if it was paused already.</returns>
     /// <exception cref="KeyNotFoundException">No host has had such a job yet.</exception>
+    /// <exception cref="NotSupportedException">It is running on a host of a release that cannot pause.</exception>
     public Task<bool> PauseAsync(string name, CancellationToken cancellationToken = default) =>
         OrderAsync(name, JobAction.Pause, cancellationToken);
 

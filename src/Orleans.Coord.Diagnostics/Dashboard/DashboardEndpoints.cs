@@ -167,9 +167,9 @@ internal sealed class DashboardEndpoints(DashboardHost host)
         string path = PathOf(context);
         return await WriteAsync(path, async () =>
         {
-            (bool isDone, string text) =
+            (bool? isDone, string text) =
                 await new JobBoard(host.TreeOf(context)).OrderAsync(path, action, host.NameOf(context));
-            return new JsonObject { ["done"] = isDone, ["text"] = text, ["error"] = null };
+            return new JsonObject { ["done"] = isDone == true, ["text"] = text, ["error"] = null };
         });
     }
 

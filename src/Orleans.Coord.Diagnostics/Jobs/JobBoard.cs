@@ -82,9 +82,10 @@ internal sealed class JobBoard(TreeAccess tree)
         }
     }
 
-    /// <summary>Gives an order. Returns whether it has changed anything, and a sentence for the operator.</summary>
+    /// <summary>Gives an order.</summary>
+    /// <returns>Whether it has changed anything, or null if it was refused; and a sentence for the operator.</returns>
     /// <exception cref="FormatException">There is no such job.</exception>
-    public async Task<(bool IsDone, string Text)> OrderAsync(string path, JobAction action, string by)
+    public async Task<(bool? IsDone, string Text)> OrderAsync(string path, JobAction action, string by)
     {
         string name = Znodes.Name(path);
         while (true)
@@ -108,7 +109,7 @@ internal sealed class JobBoard(TreeAccess tree)
             }
             catch (NotSupportedException e)
             {
-                return (false, e.Message);
+                return (null, e.Message);
             }
         }
     }

@@ -74,7 +74,7 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
         await using IAsyncEnumerator<ZnodeChange> changes = znode.WatchAsync(since: created.Zxid).GetAsyncEnumerator();
         IClientSessionGrain session = Grains.GetSession(Name, wire.SessionId);
         Task ended = session.WaitForEndAsync();
-        int first = (await SilosOfAsync("znode")).Single();
+        int first = (await SilosOfAsync("coord.znode")).Single();
         int second = 5 - first;
         Assert.InRange(first, 2, 3);
         await UseAllAsync(first);
@@ -116,7 +116,8 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
                 Assert.Equal(batch.Zxid, (await znode.GetAsync()).Stat.Mzxid);
                 Assert.Equal(batch.Zxid, (await client.GetAsync("/a", ReadMode.Linearizable)).Stat.Mzxid);
                 Assert.Equal(["/wire"], await session.GetEphemeralsAsync());
-                string[] types = ["znode", "znodebatch", "znodewatch", "session", "coord.clientsession"];
+                string[] types =
+                    ["coord.znode", "coord.znodebatch", "coord.znodewatch", "coord.session", "coord.clientsession"];
                 return (await Task.WhenAll(types.Select(SilosOfAsync))).All(silos => silos.SequenceEqual([home]));
             },
             $"all grains of the namespace run on silo {home}");
@@ -128,8 +129,8 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
             .Where(grain => grain.GrainId.Type.ToString() == type)
             // The default tree's members have grains too, whose keys are their ids.
             .Where(grain => type != "replica" || grain.GrainId.GetIntegerKey() > byte.MaxValue)
-            .Select(grain => _silos.Single(one => one.Settings.SiloPort == grain.SiloAddress.Endpoint.Port))
-            .Select(static one => one.Settings.ReplicaId).Distinct(),
+            .Select(grain => 1 + _silos.FindIndex(one => one.Settings.SiloPort == grain.SiloAddress.Endpoint.Port))
+            .Distinct(),
     ];
 
     private CoordClientOptions Options(string? name) => new()

@@ -69,9 +69,9 @@ internal sealed class JobsCommand : CliCommand
         }
 
         JobAction action = choice == _pause ? JobAction.Pause : choice == _resume ? JobAction.Resume : JobAction.Run;
-        (bool isDone, string text) =
+        (bool? isDone, string text) =
             await board.OrderAsync(report.Path, action, $"{Environment.UserName}@{Environment.MachineName}");
-        if (!isDone && action == JobAction.Run)
+        if (isDone is null || (isDone == false && action == JobAction.Run))
         {
             throw new CliException(Plain(text), ExitCode.Conflict);
         }

@@ -34,7 +34,8 @@ class Cluster(lab.Applications):
         for number in range(1, 6):
             self.machines.append(own_cluster.Machine(number, self.folder))
             self.callback(self.machines[-1].destroy)
-        self.environment = environment
+        # /tmp may be in memory.
+        self.environment = ["Settings__TemporaryData=true", *environment]
         self.without_singleton = set()
 
     def command(self, number):

@@ -6,17 +6,6 @@ namespace Orleans.Coord.Gateway;
 /// <summary>The gateway could not listen. The message tells the operator why and what to do.</summary>
 public sealed class GatewayBindException : Exception
 {
-    /// <summary>Creates an exception without a text.</summary>
-    public GatewayBindException()
-    {
-    }
-
-    /// <summary>Creates an exception with a message for the operator.</summary>
-    public GatewayBindException(string message)
-        : base(message)
-    {
-    }
-
     /// <summary>Creates an exception with a message for the operator, and the cause.</summary>
     public GatewayBindException(string message, Exception innerException)
         : base(message, innerException)

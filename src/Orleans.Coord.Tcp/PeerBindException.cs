@@ -6,17 +6,6 @@ namespace Orleans.Coord.Tcp;
 /// <summary>This member could not listen for the others. The message says why and what to do.</summary>
 public sealed class PeerBindException : Exception
 {
-    /// <summary>Creates an exception without a text.</summary>
-    public PeerBindException()
-    {
-    }
-
-    /// <summary>Creates an exception with a message for the operator.</summary>
-    public PeerBindException(string message)
-        : base(message)
-    {
-    }
-
     /// <summary>Creates an exception with a message for the operator, and the cause.</summary>
     public PeerBindException(string message, Exception innerException)
         : base(message, innerException)

@@ -67,16 +67,6 @@ public sealed record PeerTransportOptions
     /// <summary>Whether the operator has declared that only members can reach the port.</summary>
     public bool TrustNetwork { get; init; }
 
-    /// <summary>
-    /// For a host whose cluster runtime knows the members; null if only the configuration does. Called with the id and
-    /// address of a member that has connected, before this member connects to it. If the host knows that member, it
-    /// must call <see cref="TcpPeerTransport.SetPeers"/>. So a member that has moved says so itself.
-    /// </summary>
-    public Action<ReplicaId, DnsEndPoint>? Introduced { get; init; }
-
-    /// <summary>Tells whether a member is a peer even without a known address; null if none is.</summary>
-    public Func<ReplicaId, bool>? IsKnown { get; init; }
-
     /// <summary>Mutual TLS; null for none.</summary>
     public PeerCertificates? Tls { get; init; }
 

@@ -52,7 +52,6 @@ public sealed partial class TcpPeerTransport
 
         bool isOther = peer != _context.Options.Self && peer != ReplicaId.None;
         return !isOther || Volatile.Read(ref _isRefused[peer.Value]) ? Admission.Refused
-            : _context.Options.IsKnown?.Invoke(peer) == true ? Admission.Peer
             : _context.Options.AdmitGuests ? Admission.Guest
             : Admission.Refused;
     }
@@ -60,11 +59,6 @@ public sealed partial class TcpPeerTransport
     private void HeardOf(Hello hello, EndPoint? remote)
     {
         int value = hello.From.Value;
-        if (_context.Options.Introduced is { } introduced && remote is IPEndPoint { Address: var from })
-        {
-            introduced(hello.From, new DnsEndPoint(HostOf(from), hello.Port));
-        }
-
         if (Volatile.Read(ref _linkOf[value]) is { IsGuest: false } link)
         {
             link.Wake();
@@ -139,11 +133,8 @@ public sealed partial class TcpPeerTransport
                 && (link.IsGuest ? address is null && !_isRefused[value] : link.Address.Equals(address));
             if (!stays)
             {
-                // If a member has connected from a new address, that one is right, and the configuration is outdated.
-                // But a guest's data was never judged, so it has to greet again.
-                bool hasMoved = address is not null && _context.Options.Introduced is not null
-                    && _linkOf[value] is { IsGuest: false };
-                Drop(peer, alsoIncoming: !hasMoved);
+                // A guest's data was never judged, so it has to greet again.
+                Drop(peer);
             }
 
             if (address is not null && _linkOf[value] is null)
@@ -162,18 +153,14 @@ public sealed partial class TcpPeerTransport
         _running.Add(link.Start(_stopping.Token));
     }
 
-    private void Drop(ReplicaId peer, bool alsoIncoming = true)
+    private void Drop(ReplicaId peer)
     {
         if (_linkOf[peer.Value] is { } link)
         {
             Volatile.Write(ref _linkOf[peer.Value], null);
             _isReported[peer.Value] = false;
             _running.Add(link.LeaveAsync());
-            if (alsoIncoming)
-            {
-                _incoming!.Drop(peer);
-            }
-
+            _incoming!.Drop(peer);
             PeerLog.Left(_context.Logger, peer);
         }
     }

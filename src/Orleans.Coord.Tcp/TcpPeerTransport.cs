@@ -185,8 +185,7 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
     private void DropUnlinked(ReplicaId to)
     {
         _context.Counters.AddDropped(1);
-        bool isMissing = _listener is not null && _context.Options.Introduced is null;
-        if (isMissing && !_isReported[to.Value])
+        if (_listener is not null && !_isReported[to.Value])
         {
             _isReported[to.Value] = true;
             PeerLog.NoAddress(_context.Logger, to);

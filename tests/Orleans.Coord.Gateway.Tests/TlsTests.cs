@@ -218,17 +218,6 @@ public sealed class TlsTests : IDisposable
         Assert.Equal(2, runs);
     }
 
-    [Fact]
-    public async Task The_super_user_is_known_by_its_subject()
-    {
-        await using GatewayFixture gateway = await StartAsync(Options with { SuperUser = "CN=chief" });
-        using X509Certificate2 certificate = Certificates.Issue(_authority, "CN=chief");
-        await using SslStream client = await DialAsync(gateway.Server.TlsEndPoint!, certificate);
-        await ShakeHandsAsync(client);
-        Assert.True(gateway.Frontend.Connections.TryPeek(out IClientConnection? connection));
-        Assert.Equal([("x509", "CN=chief"), ("super", "")], connection.TransportIdentities);
-    }
-
     [Theory]
     [InlineData(ClientCertificates.Need, "theirs", false)]
     [InlineData(ClientCertificates.Need, "none", false)]

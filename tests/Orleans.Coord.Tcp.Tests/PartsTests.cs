@@ -37,30 +37,6 @@ public sealed class PartsTests
         Assert.InRange(backoff.Next().TotalMilliseconds, 5, 10);
     }
 
-    [Theory]
-    [InlineData("localhost:2888", "localhost", 2888)]
-    [InlineData("10.0.0.7:65535", "10.0.0.7", 65535)]
-    [InlineData("[::1]:1", "::1", 1)]
-    public void An_address_is_host_and_port(string text, string host, int port)
-    {
-        Assert.Equal(host, PeerAddress.Parse(text).Host);
-        Assert.Equal(port, PeerAddress.Parse(text).Port);
-    }
-
-    [Theory]
-    [InlineData("")]
-    [InlineData("host")]
-    [InlineData("host:")]
-    [InlineData(":2888")]
-    [InlineData("host:0")]
-    [InlineData("host:65536")]
-    [InlineData("host:+1")]
-    [InlineData("host: 1")]
-    [InlineData("::1:2888")]
-    [InlineData("[]:2888")]
-    public void Anything_else_is_a_sentence(string text) => Assert.Contains(
-        "is not the address of a member", Assert.Throws<FormatException>(() => PeerAddress.Parse(text)).Message);
-
     [Fact]
     public async Task What_piles_up_during_a_write_leaves_with_the_next_one()
     {

@@ -65,20 +65,6 @@ public sealed class TlsTests : IDisposable
     }
 
     [Fact]
-    public async Task Thumbprints_are_trust_enough()
-    {
-        using X509Certificate2 first = Issue(_authority);
-        using X509Certificate2 second = Issue(_otherAuthority);
-        PeerTransportOptions[] options = Member.Configure(2);
-        Member[] members = await Member.StartAllAsync(
-            options[0] with { Tls = Trust(first, second.GetCertHashString(HashAlgorithmName.SHA256)) },
-            options[1] with { Tls = Trust(second, Colons(first.GetCertHash(HashAlgorithmName.SHA256))) });
-        await members[0].TalkToAsync(members[1]);
-        await members[0].DisposeAsync();
-        await members[1].DisposeAsync();
-    }
-
-    [Fact]
     public async Task A_certificate_of_another_authority_is_refused_both_ways()
     {
         using X509Certificate2 theirs = Issue(_otherAuthority);
@@ -115,7 +101,7 @@ public sealed class TlsTests : IDisposable
         await Task.WhenAny(dialling);
         await Eventually.TrueAsync(() => honest.Log.Has(221, "is for clients only"), "it is refused");
         Assert.Null(honest.Options.Tls!.Current.Trust.RefuseClient(application, null));
-        Assert.Contains("for clients only", Assert.Throws<ArgumentException>(() => Trust(application, "00")).Message);
+        Assert.Contains("for clients only", Assert.Throws<ArgumentException>(() => NoTrust(application)).Message);
     }
 
     [Fact]
@@ -173,10 +159,10 @@ public sealed class TlsTests : IDisposable
         using X509Certificate2 publicOnly = X509CertificateLoader.LoadCertificate(certificate.RawData);
         Assert.Contains(
             "TLS needs a trusted authority",
-            Assert.Throws<ArgumentException>(() => new Member(options with { Tls = Trust(certificate) })).Message);
+            Assert.Throws<ArgumentException>(() => new Member(options with { Tls = NoTrust(certificate) })).Message);
         Assert.Contains(
             "without its private key",
-            Assert.Throws<ArgumentException>(() => new Member(options with { Tls = Trust(publicOnly, "00") })).Message);
+            Assert.Throws<ArgumentException>(() => new Member(options with { Tls = NoTrust(publicOnly) })).Message);
     }
 
     // What an operator does: all members trust both authorities, then each gets a certificate of the new one, then the
@@ -291,13 +277,10 @@ public sealed class TlsTests : IDisposable
         await Eventually.TrueAsync(() => honest.Log.Has(221, "handshake is too long"), "it is refused");
     }
 
-    private static PeerCertificates Trust(X509Certificate2 own, params string[] thumbprints) =>
-        new(new PeerTlsOptions { Certificate = own, TrustedThumbprints = thumbprints });
+    private static PeerCertificates NoTrust(X509Certificate2 own) => new(new PeerTlsOptions { Certificate = own });
 
     private static PeerCertificates TrustAuthority(X509Certificate2 authority) =>
         new(new PeerTlsOptions { Certificate = Issue(authority), TrustedAuthorities = [authority] });
-
-    private static string Colons(byte[] bytes) => BitConverter.ToString(bytes).Replace('-', ':').ToLowerInvariant();
 
     private static X509Certificate2 MakeAuthority(
         string name, X509Certificate2? above = null, bool isForClients = false)

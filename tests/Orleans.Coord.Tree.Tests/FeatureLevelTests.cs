@@ -109,14 +109,6 @@ public sealed class FeatureLevelTests
         Assert.Equal(narrow, wide);
     }
 
-    [Fact]
-    public void The_exception_can_be_made_in_the_usual_ways()
-    {
-        Assert.Contains(nameof(FeatureLevelException), new FeatureLevelException().Message, StringComparison.Ordinal);
-        var cause = new InvalidOperationException();
-        Assert.Same(cause, new FeatureLevelException("what", cause).InnerException);
-    }
-
     private static ReadOnlyMemory<byte>[] Chunks(CoordStateMachine machine) =>
         [.. Harness.Finish(machine.BeginSnapshot(), maxZnodes: 10)];
 

@@ -238,14 +238,6 @@ public sealed class SnapshotTests
         Assert.Contains("digest", Error([otherDigest]), StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void The_exception_can_be_made_in_the_usual_ways()
-    {
-        Assert.NotNull(new SnapshotFormatException());
-        var inner = new InvalidOperationException();
-        Assert.Same(inner, new SnapshotFormatException("x", inner).InnerException);
-    }
-
     private static List<ReadOnlyMemory<byte>> WriteWhileChanging(Script script, Harness grid, TreeSnapshot snapshot)
     {
         var chunks = new List<ReadOnlyMemory<byte>>();

@@ -117,6 +117,6 @@ public sealed class SpentWatchTests
         }
 
         watches.RemoveSome(int.MaxValue);
-        yield return $"{watches.Count} {watches.Bytes} {watches.DataWatchCount} {watches.ChildWatchCount}";
+        yield return $"{watches.Count} {watches.Bytes}";
     }
 }

@@ -273,7 +273,6 @@ public sealed class WatchTests
         _grid.AddWatch("/a", 0, session: 2);
         _grid.GetChildren("/", watch: true, session: 2);
         Assert.Equal((3, 2, 2), (Watches.Count, Watches.SessionCount, Watches.PathCount));
-        Assert.Equal((2, 2), (Watches.DataWatchCount, Watches.ChildWatchCount));
         Assert.Equal([1L, 2L], Watches.SessionIds.Order());
         Assert.Equal(["/", "/a"], Watches.PathsOf(2).Select(p => Harness.Text(p)).Order());
         Assert.Empty(Watches.PathsOf(9));

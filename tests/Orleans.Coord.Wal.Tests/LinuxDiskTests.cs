@@ -154,22 +154,6 @@ public sealed class LinuxDiskTests : IDisposable
     }
 
     [Fact]
-    public void What_is_written_past_the_cache_is_there_and_what_is_refused_is_not()
-    {
-        using IDiskFile file = _disk.Create(_folder["a"]);
-        byte[] array = GC.AllocateArray<byte>(2 * 4096, pinned: true);
-        int start = (int)(-Marshal.UnsafeAddrOfPinnedArrayElement(array, 0) & 4095);
-        Span<byte> block = array.AsSpan(start, 4096);
-        block.Fill(7);
-
-        // Not every file system can do it.
-        bool isWritten = file.TryWritePastCache(0, block);
-        byte[] read = new byte[2 * block.Length];
-        Assert.Equal(isWritten ? block.Length : 0, file.Read(0, read));
-        Assert.Equal(isWritten ? 7 : 0, read[0]);
-    }
-
-    [Fact]
     public void A_renamed_file_is_synced()
     {
         using IDiskFile file = _disk.Create(_folder["a"]);

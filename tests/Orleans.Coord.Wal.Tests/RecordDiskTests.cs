@@ -136,17 +136,6 @@ public sealed class RecordDiskTests
     }
 
     [Fact]
-    public void An_owner_keeps_the_disk_if_the_next_one_no_longer_wants_it()
-    {
-        using RecordDisk own = _records.Disk("its own silo"), late = _records.Disk("another silo");
-        own.TryLock("", out _);
-        late.MayTakeOver = static () => false;
-        Assert.Null(late.TryLock("", out string owner));
-        Assert.Equal("its own silo", owner);
-        own.Create("/still").Sync();
-    }
-
-    [Fact]
     public void Of_two_who_take_it_at_once_one_is_refused_and_hears_of_the_other()
     {
         var racing = new RacingRecords(_records, () => _records.Disk("the other").TryLock("", out _));

@@ -31,11 +31,6 @@ internal sealed class SiloReading
             (values["cnt_fsynctime"], values["p99_fsynctime"]) = (syncs.Count, syncs.QuantileMs(0.99));
         }
 
-        if (server is { LacksOnlySpace: true })
-        {
-            values["coord_group_full"] = 1;
-        }
-
         Values = values;
         string state = server is null ? Health.Silent : server.IsServing ? server.Mode : "looking";
         _health = new Health(state, values, Time);
@@ -86,8 +81,7 @@ internal sealed class SiloReading
         new(source, await source.Replica.TryReadAlwaysAsync(parts));
 
     /// <inheritdoc cref="Health.WhyNotReady"/>
-    public string? WhyNotReady(bool excludesSpace) => _health.WhyNotReady(excludesSpace)
-        ?? (excludesSpace && Server is { LacksOnlySpace: true } ? null : Server?.WhyNotReady);
+    public string? WhyNotReady(bool excludesSpace) => _health.WhyNotReady(excludesSpace) ?? Server?.WhyNotReady;
 
     /// <summary>The histogram with a key; null if there is none.</summary>
     public LatencyHistogram? TimesOf(string key) => Times.FirstOrDefault(one => one.Word == key)?.Times;

@@ -22,15 +22,6 @@ public static class DescriptorLimits
     public static int MaxConnections(int wanted) => MaxConnections(
         wanted, ProcessFigures.MaxFileDescriptors(), ProcessFigures.OpenFileDescriptors());
 
-    /// <summary>The most connections at other ports, beside this many clients.</summary>
-    public static int MaxOthers(int clients) =>
-        MaxOthers(clients, ProcessFigures.MaxFileDescriptors(), ProcessFigures.OpenFileDescriptors());
-
-    /// <summary>The same for given figures; −1 where they are unknown.</summary>
-    internal static int MaxOthers(int clients, long limit, long open) => limit < 0
-        ? int.MaxValue
-        : (int)Math.Clamp(RoomOf(limit, open) - clients + LeastOthers, LeastOthers, int.MaxValue);
-
     /// <summary>The same for given figures; −1 where they are unknown.</summary>
     internal static int MaxConnections(int wanted, long limit, long open)
     {

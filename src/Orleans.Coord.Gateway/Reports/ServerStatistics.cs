@@ -51,9 +51,6 @@ public sealed record ServerStatistics
     /// </summary>
     public string? WhyNotReady { get; init; }
 
-    /// <summary>Whether the only reason is that the whole group lacks space. Reads and deletes then work.</summary>
-    public bool LacksOnlySpace { get; init; }
-
     /// <summary>ZooKeeper's state of a member of a group, <c>leading - broadcast</c>; null for a silo alone.</summary>
     public string? PeerState { get; init; }
 

@@ -50,10 +50,4 @@ public sealed record ClientTlsOptions
     /// <c>ssl.crl</c> and <c>ssl.ocsp</c>).
     /// </summary>
     public bool CheckRevocation { get; init; }
-
-    /// <summary>
-    /// The subject of the certificate that makes its owner the super user (ZooKeeper's
-    /// <c>X509AuthenticationProvider.superUser</c>).
-    /// </summary>
-    public string? SuperUser { get; init; }
 }

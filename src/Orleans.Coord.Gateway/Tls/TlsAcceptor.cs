@@ -129,15 +129,14 @@ internal sealed class TlsAcceptor(ClientTlsOptions? options, Action<string> comp
         return errors == SslPolicyErrors.None ? null : TlsFailure.NotTrusted(shown, chain);
     }
 
-    private IReadOnlyList<(string Scheme, string Id)> IdentitiesOf(SslStream stream)
+    private static IReadOnlyList<(string Scheme, string Id)> IdentitiesOf(SslStream stream)
     {
         if (stream.RemoteCertificate is not X509Certificate2 certificate)
         {
             return [];
         }
 
-        string subject = DistinguishedName.Format(certificate.SubjectName);
-        return subject == options!.SuperUser ? [("x509", subject), ("super", "")] : [("x509", subject)];
+        return [("x509", DistinguishedName.Format(certificate.SubjectName))];
     }
 }
 

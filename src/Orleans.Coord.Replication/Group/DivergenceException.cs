@@ -16,10 +16,4 @@ public sealed class DivergenceException : Exception
         : base(message)
     {
     }
-
-    /// <summary>Creates an exception that names the entry and the digests, and a cause.</summary>
-    public DivergenceException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
 }

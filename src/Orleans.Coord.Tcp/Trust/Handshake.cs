@@ -79,7 +79,7 @@ internal sealed class Handshake(
     /// <returns>The stream for the rest of the link.</returns>
     public async Task<Stream> DialAsync(Stream stream, ReplicaId peer, CancellationToken cancellationToken)
     {
-        stream = await SecureDialledAsync(stream, peer, cancellationToken);
+        stream = await SecureDialledAsync(stream, cancellationToken);
         await stream.WriteAsync(Greeting(Verdict.Welcome, peer).Encode(), cancellationToken);
         Hello answer = await Hello.ReadAsync(stream, cancellationToken);
         Verdict own = await AsideAsync(() => JudgeAnswer(answer, peer));
@@ -126,7 +126,7 @@ internal sealed class Handshake(
         }
     }
 
-    private async Task<Stream> SecureDialledAsync(Stream stream, ReplicaId peer, CancellationToken cancellationToken)
+    private async Task<Stream> SecureDialledAsync(Stream stream, CancellationToken cancellationToken)
     {
         try
         {

@@ -23,12 +23,6 @@ public sealed record PeerTlsOptions
     /// </summary>
     public IReadOnlyList<string> MemberNames { get; init; } = [];
 
-    /// <summary>
-    /// Certificates that are trusted regardless of their issuer: the SHA-256 of each, in hexadecimal digits with or
-    /// without colons.
-    /// </summary>
-    public IReadOnlyList<string> TrustedThumbprints { get; init; } = [];
-
     /// <summary>If the certificate follows from an ensemble key: the only one that is trusted.</summary>
     internal EnsembleCertificate? Ensemble { get; init; }
 }

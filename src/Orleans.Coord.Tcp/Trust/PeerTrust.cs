@@ -14,7 +14,6 @@ public sealed class PeerTrust
 
     private readonly X509Certificate2Collection _authorities;
     private readonly X509Certificate2Collection _intermediates;
-    private readonly HashSet<string> _thumbprints;
     private readonly string[] _memberNames;
     private readonly string? _ownName;
     private readonly EnsembleCertificate? _ensemble;
@@ -37,19 +36,15 @@ public sealed class PeerTrust
         }
 
         _ensemble = options.Ensemble;
-        if (_ensemble is null && options.TrustedAuthorities.Count + options.TrustedThumbprints.Count == 0)
+        if (_ensemble is null && options.TrustedAuthorities.Count == 0)
         {
-            throw new ArgumentException(
-                "Cannot link the members: TLS needs a trusted authority or the thumbprints of trusted certificates.");
+            throw new ArgumentException("Cannot link the members: TLS needs a trusted authority.");
         }
 
         _authorities = [.. options.TrustedAuthorities];
         _memberNames = [.. options.MemberNames];
         _ownName = NamesOf(options.Certificate).FirstOrDefault();
         _intermediates = [.. options.Intermediates];
-        _thumbprints = options.TrustedThumbprints
-            .Select(print => print.Replace(":", "", StringComparison.Ordinal))
-            .ToHashSet(StringComparer.OrdinalIgnoreCase);
     }
 
     /// <summary>
@@ -89,11 +84,6 @@ public sealed class PeerTrust
             return "it shows no certificate. Set Coord:PeerTls:CertificateFile on that member";
         }
 
-        if (_thumbprints.Contains(shown.GetCertHashString(HashAlgorithmName.SHA256)))
-        {
-            return null;
-        }
-
         if (IsOfKey(shown))
         {
             return "it uses an ensemble key, but this member uses Coord:PeerTls. Use the same on all members";
@@ -107,7 +97,7 @@ public sealed class PeerTrust
             chain.ChainPolicy.ExtraStore.Add(link.Certificate);
         }
 
-        if (_authorities.Count > 0 && chain.Build(shown))
+        if (chain.Build(shown))
         {
             return isMember ? RefuseAsMember(shown, chain) : null;
         }

@@ -65,9 +65,6 @@ public readonly ref struct Command
         : CommandCodec.HasWideLevel(payload) ? Math.Max(CommandCodec.FirstWideLevel, payload[CommandCodec.TimeOffset])
         : (byte)(payload[0] >> 4);
 
-    /// <summary>Whether a command of this version has <see cref="CommandOptions.Heavy"/>.</summary>
-    public static bool IsHeavy(ReadOnlySpan<byte> payload) => ((CommandOptions)payload[1] & CommandOptions.Heavy) != 0;
-
     /// <summary>Parses a payload. Returns false if it holds no command that this version knows.</summary>
     public static bool TryRead(ReadOnlySpan<byte> payload, out Command command)
     {

@@ -17,12 +17,6 @@ public sealed class FeatureLevelException : Exception
     {
     }
 
-    /// <summary>Creates an exception with a text and a cause.</summary>
-    public FeatureLevelException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
-
     /// <summary>Creates the exception for something with a level that this member does not apply.</summary>
     /// <param name="what">What has that level, as the beginning of a sentence.</param>
     /// <param name="level">Its level.</param>

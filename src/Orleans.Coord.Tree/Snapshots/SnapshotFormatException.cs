@@ -13,10 +13,4 @@ public sealed class SnapshotFormatException : FormatException
         : base(message)
     {
     }
-
-    /// <summary>Creates an exception that says what is wrong, and its cause.</summary>
-    public SnapshotFormatException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
 }

@@ -61,14 +61,6 @@ public sealed class WatchTable
     /// <summary>Number of pairs of session and path. All counts include those that wait for removal.</summary>
     public int Count => _room.Count;
 
-    /// <summary>
-    /// Number of pairs that ZooKeeper would have in its table of data watches (all except pure child watches).
-    /// </summary>
-    public int DataWatchCount { get; private set; }
-
-    /// <summary>Number of pairs that ZooKeeper would have in its table of child watches.</summary>
-    public int ChildWatchCount { get; private set; }
-
     /// <summary>Number of paths watched.</summary>
     public int PathCount => _paths.Count;
 
@@ -422,8 +414,6 @@ public sealed class WatchTable
 
     private void CountChange(WatchedPath watched, WatchKinds before, WatchKinds after)
     {
-        DataWatchCount += Has(after, DataKinds) - Has(before, DataKinds);
-        ChildWatchCount += Has(after, ChildKinds) - Has(before, ChildKinds);
         int recursive = Has(after, WatchKinds.PersistentRecursive) - Has(before, WatchKinds.PersistentRecursive);
         // Only the first and the last watcher of a path count, because a deep path takes long to hash.
         if (recursive != 0 && _paths.CountRecursiveAt(watched) == (recursive > 0 ? 0 : 1))

@@ -36,18 +36,6 @@ public sealed class DiskException : IOException
     {
     }
 
-    /// <summary>Creates an exception with a text.</summary>
-    public DiskException(string message)
-        : base(message)
-    {
-    }
-
-    /// <summary>Creates an exception with a text and its cause.</summary>
-    public DiskException(string message, Exception innerException)
-        : base(message, innerException)
-    {
-    }
-
     /// <summary>Creates an exception for a failed operation.</summary>
     public DiskException(DiskError error, string operation, string path, string reason)
         : base($"{operation} {path}: {reason}")

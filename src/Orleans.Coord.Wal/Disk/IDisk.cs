@@ -61,14 +61,7 @@ public interface IDiskFile : IDisposable
     /// </summary>
     bool TryWriteThrough(long offset, ReadOnlySpan<byte> bytes) => false;
 
-    /// <summary>
-    /// Writes all bytes past the system's cache, which takes less processor time if they are many. They are as durable
-    /// as those of <see cref="Write"/>. Offset, length and memory must be multiples of 4096. Returns false if the file
-    /// system cannot do it, or wrote only a part: then write as usual.
-    /// </summary>
-    bool TryWritePastCache(long offset, ReadOnlySpan<byte> bytes) => false;
-
-    /// <summary>Closes the extra descriptors for writing past the cache. The file stays usable.</summary>
+    /// <summary>Closes the extra descriptor for writing past the cache. The file stays usable.</summary>
     void ReleaseWriters()
     {
     }

@@ -11,9 +11,8 @@ internal sealed class NativeFile : IDiskFile
     private readonly LockedDirectory? _directory;
     private int _descriptor;
 
-    // The same file, opened again to write past the cache: durably, and not.
+    // The same file, opened again to write past the cache.
     private int _through = NotTried;
-    private int _past = NotTried;
 
     internal NativeFile(string path, int descriptor, LockedDirectory? directory)
     {
@@ -102,35 +101,22 @@ internal sealed class NativeFile : IDiskFile
     /// <inheritdoc/>
     public bool TryWriteThrough(long offset, ReadOnlySpan<byte> bytes)
     {
-        bool isWritten = TryWrite(ref _through, Libc.PastCache | Libc.WriteDurably, offset, bytes);
-        if (isWritten)
-        {
-            RequireName();
-        }
-
-        return isWritten;
-    }
-
-    /// <inheritdoc/>
-    public bool TryWritePastCache(long offset, ReadOnlySpan<byte> bytes) =>
-        TryWrite(ref _past, Libc.PastCache, offset, bytes);
-
-    private bool TryWrite(ref int descriptor, int flags, long offset, ReadOnlySpan<byte> bytes)
-    {
-        if (descriptor == NotTried)
+        if (_through == NotTried)
         {
             // Through its descriptor, as the file may have been renamed.
-            descriptor = Libc.Open($"/proc/self/fd/{Descriptor}", Libc.ReadWrite | Libc.CloseOnExec | flags, 0);
+            int flags = Libc.ReadWrite | Libc.CloseOnExec | Libc.PastCache | Libc.WriteDurably;
+            _through = Libc.Open($"/proc/self/fd/{Descriptor}", flags, 0);
         }
 
-        if (descriptor < 0)
+        if (_through < 0)
         {
             return false;
         }
 
-        nint count = Libc.Write(descriptor, in MemoryMarshal.GetReference(bytes), bytes.Length, offset);
+        nint count = Libc.Write(_through, in MemoryMarshal.GetReference(bytes), bytes.Length, offset);
         if (count == bytes.Length)
         {
+            RequireName();
             return true;
         }
 
@@ -140,7 +126,7 @@ internal sealed class NativeFile : IDiskFile
             throw LinuxDisk.Failure("pwrite", _path);
         }
 
-        Close(ref descriptor);
+        Close(ref _through);
         return false;
     }
 
@@ -217,11 +203,7 @@ internal sealed class NativeFile : IDiskFile
     }
 
     /// <inheritdoc/>
-    public void ReleaseWriters()
-    {
-        Close(ref _through);
-        Close(ref _past);
-    }
+    public void ReleaseWriters() => Close(ref _through);
 
     /// <inheritdoc/>
     public void Dispose()

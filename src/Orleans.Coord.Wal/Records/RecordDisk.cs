@@ -66,9 +66,6 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// <summary>Whether the store answered the last request.</summary>
     public bool IsAnswering { get; private set; } = true;
 
-    /// <summary>Whether the store has this disk already. Waits while the store does not answer.</summary>
-    public bool WasEverOwned() => Ask(ReadHead) is not null;
-
     /// <summary>
     /// Whether the claim changes the head to the second format, which older releases cannot read. Its records are
     /// compressed, smaller, and never deleted. Nothing is copied: files of the first format stay until the log has
@@ -96,11 +93,6 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     /// <summary>Up to this backlog, blocks are deleted one by one, so that the log is not delayed.</summary>
     internal int ManyToDelete { get; init; } = 4096;
-
-    /// <summary>
-    /// Asked once <see cref="TryLock"/> has read who owns the disk, because that read may have waited for long.
-    /// </summary>
-    public Func<bool>? MayTakeOver { get; set; }
 
     /// <summary>Whether <see cref="DeleteSome"/> runs in the background. Tests call it themselves.</summary>
     internal bool DeletesByItself { get; init; } = true;
@@ -193,8 +185,8 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     /// <summary>
     /// Takes over the disk from its current owner. Only the code that decides about the replica may call this. Returns
-    /// null if somebody else took it over at the same moment, or <see cref="MayTakeOver"/> refuses. A disk that is
-    /// owned already stays so, until whoever has claimed it disposes it.
+    /// null if somebody else took it over at the same moment. A disk that is owned already stays so, until whoever has
+    /// claimed it disposes it.
     /// </summary>
     /// <param name="path">Not used.</param>
     /// <param name="owner">The owner that took it over instead.</param>
@@ -207,12 +199,6 @@ public sealed class RecordDisk : IDisk, IDisposable
         }
 
         HeadRecord before = Take();
-        if (MayTakeOver?.Invoke() == false)
-        {
-            owner = before.Owner;
-            return null;
-        }
-
         while (!TryPut(Claim()))
         {
             // The previous owner still writes, or somebody else has claimed the same epoch.

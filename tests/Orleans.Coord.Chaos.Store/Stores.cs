@@ -16,6 +16,8 @@ internal static class Stores
         {
             "postgres" or "pgbouncer" => silo.AddAdoNetGrainStorage(Name, (AdoNetGrainStorageOptions store) =>
                 (store.Invariant, store.ConnectionString, store.DeleteStateOnClear) = ("Npgsql", connection, deletes)),
+            // Orleans reads this one from the section Orleans:GrainStorage.
+            "configured" => silo,
             "mariadb" => silo.AddAdoNetGrainStorage(Name, (AdoNetGrainStorageOptions store) =>
                 (store.Invariant, store.ConnectionString) = ("MySql.Data.MySqlConnector", connection)),
             "redis" => silo.AddRedisGrainStorage(Name, store =>

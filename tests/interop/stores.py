@@ -383,6 +383,20 @@ def test_old_tables(lab):
         lab.store.query("UPDATE OrleansQuery SET QueryKey = 'DeleteStorageKey' WHERE QueryKey = 'Hidden'")
 
 
+@only_on("postgres")
+def test_configured_provider(lab):
+    """a provider that Orleans makes from the configuration keeps the log"""
+    given = {"ProviderType": "AdoNet", "Invariant": "Npgsql", "ConnectionString": lab.store.connection}
+    section = {f"Orleans:GrainStorage:coord:{name}": value for name, value in given.items()}
+    with Cluster(lab.store, lab.clustering, **section) as cluster:
+        cluster.arguments["store"] = "configured"
+        cluster.scale(1)
+        counted = cluster.silos[0].last["singleton"].value
+        cluster.scale(0)
+        cluster.scale(1)
+        assert cluster.silos[0].last["singleton"].value > counted
+
+
 @only_on("postgres", "mariadb")
 def test_wrong_connection(lab):
     """a wrong user, a missing database and a missing table are called lasting, with their cure"""

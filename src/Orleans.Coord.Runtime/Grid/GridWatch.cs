@@ -28,7 +28,7 @@ internal sealed class GridWatch
     private readonly bool _mayHaveReplaced;
     private readonly Task<long> _servingSinceMs;
     private long _firstAskedMs = Never;
-    private long _lastAskedMs = Never;
+    private readonly ReportAge _age = new();
     private volatile bool _hasStarted;
     private volatile Tuple<long, GridStatus>? _parsed;
 
@@ -46,7 +46,7 @@ internal sealed class GridWatch
     public void Asked()
     {
         Interlocked.CompareExchange(ref _firstAskedMs, Environment.TickCount64, Never);
-        Volatile.Write(ref _lastAskedMs, Environment.TickCount64);
+        _age.Asked(Environment.TickCount64);
     }
 
     /// <summary>The grid's metrics; none if there is no namespace.</summary>
@@ -112,8 +112,7 @@ internal sealed class GridWatch
                 _parsed = parsed = new(znode.Stat.Mzxid, GridZnodes.Read<GridStatus>(json));
             }
 
-            bool isOld = Environment.TickCount64 - Volatile.Read(ref _lastAskedMs) > OldAfterMs;
-            return (catalog, parsed.Item2 with { IsOld = isOld });
+            return (catalog, parsed.Item2 with { IsOld = _age.IsOld(Environment.TickCount64) });
         }
         catch (Exception e) when (e is GridRefusedException or StorageException)
         {

@@ -20,9 +20,10 @@ import suite
 RELEASE = "d314b170"
 # Inside the repository, so that the samples find its versions of packages.
 OLD = servers.REPOSITORY / "artifacts/released-programs"
+# The template has the warning CS9107 with its own release too.
 RULES = """<Project>
   <Import Project="../../Directory.Build.props" />
-  <PropertyGroup><RunAnalyzers>false</RunAnalyzers><NoWarn>$(NoWarn);CS1591</NoWarn></PropertyGroup>
+  <PropertyGroup><RunAnalyzers>false</RunAnalyzers><NoWarn>$(NoWarn);CS1591;CS9107</NoWarn></PropertyGroup>
 </Project>
 """
 
@@ -56,7 +57,7 @@ def follow_the_changelog():
 
 
 def test_build():
-    """all samples and the template compile, without a warning"""
+    """all samples and the template compile, without a new warning"""
     unpack()
     projects = "".join(f'<Project Path="{project}" />' for project in sorted(OLD.glob("**/*.csproj")))
     (OLD / "all.slnx").write_text(f"<Solution>{projects}</Solution>")

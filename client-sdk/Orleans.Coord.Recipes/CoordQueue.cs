@@ -275,6 +275,7 @@ public sealed class CoordQueue : ICoordQueue
         if (hasMoved)
         {
             entries = await _entryNames.ReadAsync(client, cancellationToken).ConfigureAwait(false);
+            taken = await _takenNames.ReadAsync(client, cancellationToken).ConfigureAwait(false);
         }
 
         // Consumers of one session see the same first entry. Each goes on to one that no other is claiming.
@@ -394,6 +395,13 @@ public sealed class CoordQueue : ICoordQueue
             {
                 throw new CoordException(
                     CoordErrorCode.NotEmpty, entry, $"{entry} has children, so nobody could complete it. Delete them");
+            }
+
+            // The entry was claimed at some time, probably since the caller's lists. A refused claim would cost a write.
+            if (reserved is null && read.Stat.Version > 0
+                && await client.ExistsAsync(claim, CancellationToken.None).ConfigureAwait(false) is not null)
+            {
+                return null;
             }
 
             CreatedZnode? node;

@@ -5,6 +5,9 @@ public sealed class CoordClusterOptions
 {
     private CoordClusterProviders? _providers;
 
+    // The default that Providers has returned since it was last set.
+    private CoordClusterProviders? _shownDefault;
+
     /// <summary>
     /// The first members, the same on all silos and clients: <c>a.example,b.example,c.example</c>. An entry may name
     /// its port for members, <c>a.example:2888</c>. The order gives the members their ids, so keep it.
@@ -56,8 +59,10 @@ public sealed class CoordClusterOptions
     /// </summary>
     public CoordClusterProviders Providers
     {
-        get => _providers ?? (KeepClustering ? CoordClusterProviders.None : CoordClusterProviders.All);
-        set => _providers = value;
+        get => _providers ?? (_shownDefault = DefaultOfProviders).Value;
+
+        // Configuration.Bind reads each property that the configuration lacks, and writes it back. That is no choice.
+        set => (_providers, _shownDefault) = (value == _shownDefault ? null : value, null);
     }
 
     /// <summary>
@@ -77,6 +82,9 @@ public sealed class CoordClusterOptions
 
     internal bool HasGateway =>
         ClientPort is not null || CoordServerOptions.ValueOf(Settings, nameof(ClientPort)) is not null;
+
+    private CoordClusterProviders DefaultOfProviders =>
+        KeepClustering ? CoordClusterProviders.None : CoordClusterProviders.All;
 
     /// <summary>The same options as checked settings.</summary>
     /// <exception cref="StartupException">A value cannot be used.</exception>

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
@@ -72,6 +73,38 @@ public sealed class OwnProvidersTests
 
         IHost third = await cluster.StartAsync(silo => silo.UseCoordCluster(cluster.Member));
         Assert.Equal(6, await PurseOf(third).AddAsync(1));
+    }
+
+    [Fact]
+    public async Task A_configuration_leaves_states_behind_only_if_it_names_the_providers()
+    {
+        await using var cluster = new OwnCluster();
+        IHost first = await cluster.StartAsync(silo => silo.UseCoordCluster(cluster.Member));
+        await PurseOf(first).AddAsync(5);
+        await cluster.StopAsync(first);
+
+        const string Keep = "--Cluster:KeepClustering=true";
+        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => cluster.StartAsync(Bound, Keep));
+        Assert.Contains("1 grain states in", refusal.Message);
+
+        IHost second = await cluster.StartAsync(Bound, Keep, "--Cluster:Providers=None");
+        Assert.Equal(1, await PurseOf(second).AddAsync(1));
+
+        void Bound(ISiloBuilder silo) => silo.UseLocalhostClustering(OwnCluster.FreePort(), 0, null, "coord", "coord")
+            .AddMemoryGrainStorageAsDefault().UseCoordCluster(options =>
+            {
+                cluster.Member(options);
+                silo.Configuration.Bind("Cluster", options);
+            });
+    }
+
+    [Fact]
+    public void Binding_does_not_fix_the_default_providers()
+    {
+        var options = new CoordClusterOptions();
+        new ConfigurationBuilder().AddCommandLine(["--Members=a.example"]).Build().Bind(options);
+        options.KeepClustering = true;
+        Assert.Equal(CoordClusterProviders.None, options.Providers);
     }
 
     [Theory]

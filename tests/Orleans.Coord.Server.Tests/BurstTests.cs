@@ -76,7 +76,8 @@ public sealed class BurstTests : WithOneServer
         _clock.Advance(Window);
         (QueueItem[] items, long writes) = await BurstAsync(_ => queue.TakeAsync());
         Assert.Equal(Callers, items.Select(static item => Text(item.Data)).Distinct().Count());
-        Assert.InRange(writes, Callers, 3 * Callers);
+        // Each may create the claims' parent, move an entry, and claim one. A fight takes thousands of writes.
+        Assert.InRange(writes, Callers, 5 * Callers);
     }
 
     // Behind the proxy the recipe lists the line, as it does with ZooKeeper or beyond 2,000 contenders.

@@ -12,7 +12,7 @@ internal abstract class ClientWire : IDisposable
     public bool IsOfSilo { get; init; }
 
     /// <summary>Whether the client must not get a disconnect grace.</summary>
-    public bool RefusesGrace { get; init; }
+    public bool RefusesGrace { get; set; }
 
     /// <summary>How many bytes the client has taken so far; 0 if that is not known.</summary>
     public abstract long Delivered { get; }

@@ -22,11 +22,26 @@ internal abstract class Carrier : IConnectionCarrier, ICoordFrontend
     /// <summary>Cancelled when the connections that begin now must end.</summary>
     protected virtual CancellationToken Ends => CancellationToken.None;
 
+    /// <summary>The member's gateway, while it serves on this silo. Its connections need no grain.</summary>
+    protected virtual GatewayServer? Here => null;
+
     public async Task CarryAsync(ClientWire wire, IPEndPoint client, Action spoke, CancellationToken stopping)
     {
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, Ends);
         await using CancellationTokenRegistration abort = ending.Token.Register(wire.Abort);
         ending.CancelAfter(_handshake);
+        if (Here is { } gateway)
+        {
+            // A read without room waits for the first bytes, and takes none.
+            await wire.ReceiveAsync(Memory<byte>.Empty);
+            spoke();
+            ending.CancelAfter(Timeout.InfiniteTimeSpan);
+            // The member may move, and that lasts longer than a grace.
+            wire.RefusesGrace = true;
+            await gateway.ServeAsync(wire, client);
+            return;
+        }
+
         byte[] buffer = new byte[IdleBytes];
         int count = await wire.ReceiveAsync(buffer);
         if (count == 0)

@@ -1,4 +1,5 @@
 using System.Net;
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Server.Grid;
 
@@ -8,6 +9,8 @@ namespace Orleans.Coord.Server.Owner;
 internal sealed class OwnerCarrier(Func<OwnerSilo> silo) : Carrier
 {
     protected override CancellationToken Ends => silo().Route.Ends;
+
+    protected override GatewayServer? Here => silo().Serving?.Gateway;
 
     public override Task<ICarriedSessionGrain?> OpenAsync(
         IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities, CancellationToken ending = default) =>

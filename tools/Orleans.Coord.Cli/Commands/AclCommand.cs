@@ -30,7 +30,7 @@ internal sealed class AclGetCommand : CliCommand
     public override IReadOnlyList<(string Line, string Meaning)> Examples => [("coord acl get /config", "its entries")];
 
     /// <inheritdoc/>
-    public override void Define(Command command) => command.Arguments.Add(_path);
+    public override IReadOnlyList<Symbol> Parameters => [_path];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -91,13 +91,7 @@ internal sealed class AclSetCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        command.Arguments.Add(_entries);
-        command.Options.Add(_recursive);
-        command.Options.Add(_version);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, _entries, _recursive, _version];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

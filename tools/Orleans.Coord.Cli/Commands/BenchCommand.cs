@@ -33,14 +33,7 @@ internal sealed class BenchCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Options.Add(_time);
-        command.Options.Add(_clients);
-        command.Options.Add(_depth);
-        command.Options.Add(_size);
-        command.Options.Add(_znodes);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_time, _clients, _depth, _size, _znodes];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

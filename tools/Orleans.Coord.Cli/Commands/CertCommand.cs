@@ -46,13 +46,7 @@ internal sealed class CertCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_folder);
-        command.Arguments.Add(_names);
-        command.Options.Add(_client);
-        command.Options.Add(_days);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_folder, _names, _client, _days];
 
     /// <inheritdoc/>
     public override Task<int> RunAsync(CommandContext context)

@@ -26,7 +26,7 @@ internal sealed class CompletionCommand : CliCommand
     public override bool InShell => false;
 
     /// <inheritdoc/>
-    public override void Define(Command command) => command.Arguments.Add(_shell);
+    public override IReadOnlyList<Symbol> Parameters => [_shell];
 
     /// <inheritdoc/>
     public override Task<int> RunAsync(CommandContext context)

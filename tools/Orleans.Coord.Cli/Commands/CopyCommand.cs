@@ -36,16 +36,8 @@ internal sealed class CopyCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_from);
-        command.Arguments.Add(_to);
-        command.Options.Add(_recursive);
-        command.Options.Add(_servers);
-        command.Options.Add(_overwrite);
-        command.Options.Add(_skip);
-        command.Options.Add(_noCounters);
-    }
+    public override IReadOnlyList<Symbol> Parameters =>
+        [_from, _to, _recursive, _servers, _overwrite, _skip, _noCounters];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

@@ -53,17 +53,8 @@ internal sealed class CreateCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        command.Arguments.Add(_data);
-        command.Options.Add(_parents);
-        command.Options.Add(_sequential);
-        command.Options.Add(_ephemeral);
-        command.Options.Add(_container);
-        command.Options.Add(_ttl);
-        command.Options.Add(_acl);
-    }
+    public override IReadOnlyList<Symbol> Parameters =>
+        [_path, _data, _parents, _sequential, _ephemeral, _container, _ttl, _acl];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

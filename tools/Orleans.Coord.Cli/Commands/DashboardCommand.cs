@@ -41,12 +41,7 @@ internal sealed class DashboardCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Options.Add(_port);
-        command.Options.Add(_admin);
-        command.Options.Add(_token);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_port, _admin, _token];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

@@ -33,13 +33,7 @@ internal sealed class DiffCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_left);
-        command.Arguments.Add(_right);
-        command.Options.Add(_servers);
-        command.Options.Add(_acl);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_left, _right, _servers, _acl];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

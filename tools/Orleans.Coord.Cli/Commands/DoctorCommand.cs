@@ -24,7 +24,7 @@ internal sealed class DoctorCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command) => command.Options.Add(_readOnly);
+    public override IReadOnlyList<Symbol> Parameters => [_readOnly];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

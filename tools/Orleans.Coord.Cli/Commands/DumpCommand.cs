@@ -22,6 +22,9 @@ internal sealed class DumpCommand : CliCommand
     public override string Name => "dump";
 
     /// <inheritdoc/>
+    public override IReadOnlyList<string> Aliases => ["export"];
+
+    /// <inheritdoc/>
     public override string Summary => "Write a subtree as JSON lines, or as a tar file with one file for each znode";
 
     /// <inheritdoc/>
@@ -34,14 +37,7 @@ internal sealed class DumpCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Aliases.Add("export");
-        command.Arguments.Add(_path);
-        command.Options.Add(_output);
-        command.Options.Add(_ephemeral);
-        command.Options.Add(_noAcl);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, _output, _ephemeral, _noAcl];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

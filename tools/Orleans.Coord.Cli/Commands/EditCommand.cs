@@ -25,7 +25,7 @@ internal sealed class EditCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command) => command.Arguments.Add(_path);
+    public override IReadOnlyList<Symbol> Parameters => [_path];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

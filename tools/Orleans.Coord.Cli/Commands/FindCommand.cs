@@ -40,14 +40,7 @@ internal sealed class FindCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_pattern);
-        command.Arguments.Add(_path);
-        command.Options.Add(_ignoreCase);
-        command.Options.Add(_kind);
-        command.Options.Add(_newer);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_pattern, _path, _ignoreCase, _kind, _newer];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

@@ -30,14 +30,7 @@ internal sealed class GetCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        command.Options.Add(_raw);
-        command.Options.Add(_hex);
-        command.Options.Add(_watch);
-        command.Options.Add(_latest);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, _raw, _hex, _watch, _latest];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

@@ -29,14 +29,7 @@ internal sealed class GrepCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_pattern);
-        command.Arguments.Add(_path);
-        command.Options.Add(_ignoreCase);
-        command.Options.Add(_fixed);
-        command.Options.Add(_names);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_pattern, _path, _ignoreCase, _fixed, _names];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

@@ -42,14 +42,7 @@ internal sealed class HistoryCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        command.Options.Add(_since);
-        command.Options.Add(_znode);
-        command.Options.Add(_follow);
-        command.Options.Add(_last);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, _since, _znode, _follow, _last];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

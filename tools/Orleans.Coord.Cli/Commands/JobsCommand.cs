@@ -36,11 +36,7 @@ internal sealed class JobsCommand : CliCommand
     private Option<string?>[] Choices => [_history, _pause, _resume, _run];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        Array.ForEach(Choices, command.Options.Add);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, .. Choices];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

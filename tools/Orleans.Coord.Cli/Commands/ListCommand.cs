@@ -42,14 +42,7 @@ internal sealed class ListCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        command.Options.Add(_long);
-        command.Options.Add(_recursive);
-        command.Options.Add(_after);
-        command.Options.Add(_limit);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, _long, _recursive, _after, _limit];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

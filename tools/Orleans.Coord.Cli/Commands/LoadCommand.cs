@@ -31,6 +31,9 @@ internal sealed class LoadCommand : CliCommand
     public override string Name => "load";
 
     /// <inheritdoc/>
+    public override IReadOnlyList<string> Aliases => ["import"];
+
+    /// <inheritdoc/>
     public override string Summary => "Restore a subtree from `coord dump`, or create one from the files in a tar file";
 
     /// <inheritdoc/>
@@ -43,17 +46,7 @@ internal sealed class LoadCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Aliases.Add("import");
-        command.Arguments.Add(_file);
-        command.Arguments.Add(_path);
-        command.Options.Add(_overwrite);
-        command.Options.Add(_skip);
-        command.Options.Add(_noAcl);
-        command.Options.Add(_noCounters);
-        command.Options.Add(_dryRun);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_file, _path, _overwrite, _skip, _noAcl, _noCounters, _dryRun];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

@@ -37,13 +37,7 @@ internal sealed partial class LocksCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        command.Options.Add(_waited);
-        command.Options.Add(_free);
-        command.Options.Add(_force);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, _waited, _free, _force];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

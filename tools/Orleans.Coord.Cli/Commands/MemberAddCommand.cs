@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Orleans.Coord.Tree;
-using Command = System.CommandLine.Command;
 
 namespace Orleans.Coord.Cli;
 
@@ -19,13 +18,8 @@ internal sealed class JoinerOptions
 
     private readonly Option<string?> _wait = MemberCommand.WaitOption();
 
-    /// <summary>Adds them to a command.</summary>
-    public void Define(Command command)
-    {
-        command.Arguments.Add(_member);
-        command.Options.Add(_clients);
-        command.Options.Add(_wait);
-    }
+    /// <summary>The argument and its options.</summary>
+    public IReadOnlyList<Symbol> Parameters => [_member, _clients, _wait];
 
     /// <summary>The new member.</summary>
     /// <exception cref="CliException">The arguments cannot be read, or the id is in use.</exception>
@@ -82,11 +76,7 @@ internal sealed class MemberAddCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        _joiner.Define(command);
-        command.Options.Add(_observer);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [.. _joiner.Parameters, _observer];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -121,12 +111,7 @@ internal sealed class MemberReplaceCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_old);
-        command.Options.Add(_force);
-        _joiner.Define(command);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_old, _force, .. _joiner.Parameters];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using Orleans.Coord.Tree;
-using Command = System.CommandLine.Command;
 
 namespace Orleans.Coord.Cli;
 
@@ -84,12 +83,7 @@ internal sealed class MemberRemoveCommand : CliCommand
         [("coord member remove 3 --key ensemble.key", "then stop that silo")];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_id);
-        command.Options.Add(_force);
-        command.Options.Add(_wait);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_id, _force, _wait];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -141,11 +135,7 @@ internal sealed class MemberPromoteCommand : CliCommand
         [("coord member promote 5 --key ensemble.key", "once it has caught up")];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_id);
-        command.Options.Add(_wait);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_id, _wait];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -185,11 +175,7 @@ internal sealed class MemberDigestCommand : CliCommand
         [("coord member digest super:secret", "the same on all members")];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_credentials);
-        command.Options.Add(_algorithm);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_credentials, _algorithm];
 
     /// <inheritdoc/>
     public override Task<int> RunAsync(CommandContext context)

@@ -1,7 +1,6 @@
 using System.CommandLine;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
-using Command = System.CommandLine.Command;
 
 namespace Orleans.Coord.Cli;
 
@@ -23,7 +22,7 @@ internal sealed class MemberTransferCommand : CliCommand
         [("coord member transfer 2 --auth super:PASSWORD", "before work on the machine of the leader")];
 
     /// <inheritdoc/>
-    public override void Define(Command command) => command.Arguments.Add(_id);
+    public override IReadOnlyList<Symbol> Parameters => [_id];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

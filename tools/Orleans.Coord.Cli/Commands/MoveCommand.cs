@@ -26,11 +26,7 @@ internal sealed class MoveCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_from);
-        command.Arguments.Add(_to);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_from, _to];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

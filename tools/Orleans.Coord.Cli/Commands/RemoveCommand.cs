@@ -35,14 +35,7 @@ internal sealed class RemoveCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        command.Options.Add(_recursive);
-        command.Options.Add(_yes);
-        command.Options.Add(_wholeTree);
-        command.Options.Add(_version);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, _recursive, _yes, _wholeTree, _version];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

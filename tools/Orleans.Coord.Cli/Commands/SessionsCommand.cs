@@ -39,14 +39,7 @@ internal sealed class SessionsCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_session);
-        command.Options.Add(_end);
-        command.Options.Add(_yes);
-        command.Options.Add(_admin);
-        command.Options.Add(_token);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_session, _end, _yes, _admin, _token];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

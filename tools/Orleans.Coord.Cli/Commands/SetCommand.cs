@@ -31,12 +31,7 @@ internal sealed class SetCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        command.Arguments.Add(_data);
-        command.Options.Add(_version);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, _data, _version];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

@@ -38,12 +38,7 @@ internal sealed class SnapshotSaveCommand : CliCommand
         [("coord snapshot save monday.snap --admin a:8080 --token-file data/admin-token", "from member a")];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_file);
-        command.Options.Add(_admin);
-        command.Options.Add(_token);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_file, _admin, _token];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -122,16 +117,8 @@ internal sealed class SnapshotRestoreCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_file);
-        foreach (Option option in (Option[])[NamespaceRestore.Yes, .. NamespaceRestore.Options])
-        {
-            command.Options.Add(option);
-        }
-
-        command.Options.Add(NamespaceRestore.ForceNewGroup);
-    }
+    public override IReadOnlyList<Symbol> Parameters =>
+        [_file, NamespaceRestore.Yes, .. NamespaceRestore.Options, NamespaceRestore.ForceNewGroup];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

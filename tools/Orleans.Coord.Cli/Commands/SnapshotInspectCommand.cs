@@ -3,7 +3,6 @@ using System.Globalization;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
-using Command = System.CommandLine.Command;
 
 namespace Orleans.Coord.Cli;
 
@@ -42,12 +41,7 @@ internal sealed class SnapshotInspectCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_file);
-        command.Options.Add(_count);
-        command.Options.Add(_depth);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_file, _count, _depth];
 
     /// <inheritdoc/>
     public override Task<int> RunAsync(CommandContext context)

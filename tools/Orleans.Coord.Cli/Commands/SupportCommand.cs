@@ -41,13 +41,7 @@ internal sealed partial class SupportCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_file);
-        command.Options.Add(_admin);
-        command.Options.Add(_token);
-        command.Options.Add(_log);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_file, _admin, _token, _log];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

@@ -30,11 +30,7 @@ internal sealed class TopCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Options.Add(_interval);
-        command.Options.Add(_count);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_interval, _count];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

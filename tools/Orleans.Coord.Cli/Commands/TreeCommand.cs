@@ -31,12 +31,7 @@ internal sealed class TreeCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        command.Options.Add(_depth);
-        command.Options.Add(_data);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, _depth, _data];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

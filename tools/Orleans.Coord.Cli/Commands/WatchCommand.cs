@@ -34,12 +34,7 @@ internal sealed class WatchCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_path);
-        command.Options.Add(_znode);
-        command.Options.Add(_count);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_path, _znode, _count];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

@@ -8,6 +8,9 @@ internal abstract class CliCommand
     /// <summary>The word that the user types.</summary>
     public abstract string Name { get; }
 
+    /// <summary>Other words for it.</summary>
+    public virtual IReadOnlyList<string> Aliases => [];
+
     /// <summary>What it does, in one line.</summary>
     public abstract string Summary { get; }
 
@@ -20,9 +23,15 @@ internal abstract class CliCommand
     /// <summary>Whether the shell offers it.</summary>
     public virtual bool InShell => true;
 
-    /// <summary>Adds its arguments and options.</summary>
-    public virtual void Define(Command command)
+    /// <summary>Its arguments and options, in the order of the help.</summary>
+    public virtual IReadOnlyList<Symbol> Parameters => [];
+
+    /// <summary>Adds its aliases, arguments and options.</summary>
+    public void Define(Command command)
     {
+        Aliases.ToList().ForEach(command.Aliases.Add);
+        Parameters.OfType<Argument>().ToList().ForEach(command.Arguments.Add);
+        Parameters.OfType<Option>().ToList().ForEach(command.Options.Add);
     }
 
     /// <summary>Runs the command.</summary>

@@ -92,14 +92,7 @@ internal sealed class NamespaceCreateCommand : CliCommand
     ];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_name);
-        foreach (Option option in new Option[] { _members, _port, _memory, _rate, _stripes, _wait, _yes })
-        {
-            command.Options.Add(option);
-        }
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_name, _members, _port, _memory, _rate, _stripes, _wait, _yes];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -183,7 +176,7 @@ internal sealed class NamespaceShowCommand : CliCommand
         [("coord namespace show kafka", "also why a member does not run")];
 
     /// <inheritdoc/>
-    public override void Define(Command command) => command.Arguments.Add(_name);
+    public override IReadOnlyList<Symbol> Parameters => [_name];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -216,13 +209,7 @@ internal sealed class NamespaceMoveCommand : CliCommand
         [("coord namespace move kafka 2 5", "from silo 2 to silo 5")];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_name);
-        command.Arguments.Add(_from);
-        command.Arguments.Add(_to);
-        command.Options.Add(_wait);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_name, _from, _to, _wait];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -256,7 +243,7 @@ internal sealed class NamespaceRebalanceCommand : CliCommand
         [("coord namespace rebalance", "after you have added silos")];
 
     /// <inheritdoc/>
-    public override void Define(Command command) => command.Options.Add(_wait);
+    public override IReadOnlyList<Symbol> Parameters => [_wait];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -287,11 +274,7 @@ internal sealed class NamespaceRateCommand : CliCommand
         [("coord namespace rate kafka 5000", "so that it cannot slow the other namespaces down")];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_name);
-        command.Arguments.Add(_rate);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_name, _rate];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -326,13 +309,7 @@ internal sealed class NamespacePortCommand : CliCommand
         [("coord namespace port acme 2281", "its sessions go on")];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_name);
-        command.Arguments.Add(_port);
-        command.Options.Add(_wait);
-        command.Options.Add(_yes);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_name, _port, _wait, _yes];
 
     /// <inheritdoc/>
     public override Task<int> RunAsync(CommandContext context) => NamespaceCreateCommand.SubmitAsync(
@@ -357,11 +334,7 @@ internal sealed class NamespaceDeleteCommand : CliCommand
         [("coord namespace delete kafka", "every silo deletes its data")];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_name);
-        command.Options.Add(_yes);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_name, _yes];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -403,12 +376,7 @@ internal sealed class DrainCommand : CliCommand
         [("coord drain 4", "before long maintenance; `coord member remove` drains by itself")];
 
     /// <inheritdoc/>
-    public override void Define(Command command)
-    {
-        command.Arguments.Add(_silo);
-        command.Options.Add(_undo);
-        command.Options.Add(_wait);
-    }
+    public override IReadOnlyList<Symbol> Parameters => [_silo, _undo, _wait];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)

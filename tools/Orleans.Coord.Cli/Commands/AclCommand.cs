@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -39,13 +40,11 @@ internal sealed class AclGetCommand : CliCommand
         ZnodeAcl acl = await context.AskAsync((client, limit) => client.GetAclAsync(path, limit));
         if (context.Json)
         {
-            context.WriteJson(json =>
+            context.WriteJson(new JsonObject
             {
-                json.WriteStartObject();
-                json.WriteString("path", path);
-                json.WriteNumber("aclVersion", acl.Stat.Aversion);
-                AclText.Write(json, "acl", acl.Entries);
-                json.WriteEndObject();
+                ["path"] = path,
+                ["aclVersion"] = acl.Stat.Aversion,
+                ["acl"] = acl.Entries.Select(AclText.Format).ToJson(),
             });
             return ExitCode.Ok;
         }
@@ -125,20 +124,9 @@ internal sealed class AclSetCommand : CliCommand
             progress.Show(++done);
         }
 
-        if (context.Json)
-        {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                json.WriteString("path", path);
-                json.WriteNumber("set", done);
-                json.WriteEndObject();
-            });
-        }
-        else if (!context.Quiet)
-        {
-            context.Out.WriteLine(done == 1 ? $"{path}: set" : $"{Units.Count(done, "list")} set");
-        }
+        context.Report(
+            new JsonObject { ["path"] = path, ["set"] = done },
+            done == 1 ? $"{path}: set" : $"{Units.Count(done, "list")} set");
 
         return ExitCode.Ok;
     }

@@ -1,13 +1,12 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord bench</c>.</summary>
 internal sealed class BenchCommand : CliCommand
 {
-    private static readonly (string Name, double Part)[] _quantiles = [("p50", 0.5), ("p99", 0.99), ("max", 1)];
-
     private readonly Option<string?> _time = new("--time")
     {
         Description = "The longest time for each kind of request (default 3s)", HelpName = "TIME",
@@ -67,27 +66,7 @@ internal sealed class BenchCommand : CliCommand
     {
         if (context.Json)
         {
-            context.WriteJson(json =>
-            {
-                json.WriteStartArray();
-                foreach (LoadResult one in results)
-                {
-                    json.WriteStartObject();
-                    json.WriteString("operation", one.Operation);
-                    json.WriteNumber("requests", one.Times.Length);
-                    json.WriteNumber("failures", one.Failures);
-                    json.WriteNumber("seconds", Math.Round(one.Elapsed.TotalSeconds, 3));
-                    json.WriteNumber("perSecond", Math.Round(one.PerSecond, 1));
-                    foreach ((string name, double part) in _quantiles)
-                    {
-                        json.WriteNumber(name + "Ms", Math.Round(one.Quantile(part).TotalMilliseconds, 3));
-                    }
-
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
-            });
+            context.WriteJson(results.ToJson(ToJson));
             return;
         }
 
@@ -101,6 +80,18 @@ internal sealed class BenchCommand : CliCommand
 
         table.Write(context.Out, context.Paint, !context.Quiet);
     }
+
+    private static JsonObject ToJson(LoadResult one) => new()
+    {
+        ["operation"] = one.Operation,
+        ["requests"] = one.Times.Length,
+        ["failures"] = one.Failures,
+        ["seconds"] = Math.Round(one.Elapsed.TotalSeconds, 3),
+        ["perSecond"] = Math.Round(one.PerSecond, 1),
+        ["p50Ms"] = Math.Round(one.Quantile(0.5).TotalMilliseconds, 3),
+        ["p99Ms"] = Math.Round(one.Quantile(0.99).TotalMilliseconds, 3),
+        ["maxMs"] = Math.Round(one.Quantile(1).TotalMilliseconds, 3),
+    };
 
     private static string Ms(LoadResult one, double part) => Text(one.Quantile(part).TotalMilliseconds, "0.00");
 

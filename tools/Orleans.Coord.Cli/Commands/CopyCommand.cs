@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -112,20 +113,12 @@ internal sealed class CopyCommand : CliCommand
     internal static void Report(CommandContext context, TreeWriter writer)
     {
         ClusterData.NoteSpared(context, writer.Spared);
-        if (context.Json)
+        var counts = new JsonObject
         {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                json.WriteNumber("created", writer.Created);
-                json.WriteNumber("overwritten", writer.Overwritten);
-                json.WriteNumber("skipped", writer.Skipped);
-                json.WriteEndObject();
-            });
-        }
-        else if (!context.Quiet)
-        {
-            context.Out.WriteLine(writer.Summary);
-        }
+            ["created"] = writer.Created,
+            ["overwritten"] = writer.Overwritten,
+            ["skipped"] = writer.Skipped,
+        };
+        context.Report(counts, writer.Summary);
     }
 }

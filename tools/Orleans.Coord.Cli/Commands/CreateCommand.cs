@@ -89,7 +89,8 @@ internal sealed class CreateCommand : CliCommand
             throw new CliException(Explain(e.Code, path, mode), Failures.CodeOf(e.Code));
         }
 
-        Report(context, made);
+        context.Out.WriteLine(context.Json ? JsonText.Compose(JsonText.Of(made.Path, made.Stat)) : made.Path);
+        context.Out.Flush();
         if (context.Get(_ephemeral) && !context.InShell)
         {
             await HoldAsync(context, made.Path);
@@ -124,25 +125,6 @@ internal sealed class CreateCommand : CliCommand
             : Failures.Explain(code, path),
         _ => Failures.Explain(code, path),
     };
-
-    private static void Report(CommandContext context, CreatedZnode made)
-    {
-        if (context.Json)
-        {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                JsonText.Write(json, made.Path, made.Stat);
-                json.WriteEndObject();
-            });
-        }
-        else
-        {
-            context.Out.WriteLine(made.Path);
-        }
-
-        context.Out.Flush();
-    }
 
     private static async Task HoldAsync(CommandContext context, string path)
     {

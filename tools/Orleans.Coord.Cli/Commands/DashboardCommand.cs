@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net;
+using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -54,20 +55,7 @@ internal sealed class DashboardCommand : CliCommand
 
         // The token comes after the #, and browsers never send that part to a server.
         string address = $"{server.Urls.Single()}/dashboard/#login={dashboard.Token}";
-        if (context.Json)
-        {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                json.WriteString("url", address);
-                json.WriteEndObject();
-            });
-        }
-        else
-        {
-            context.Out.WriteLine(address);
-        }
-
+        context.Out.WriteLine(context.Json ? JsonText.Compose(new JsonObject { ["url"] = address }) : address);
         context.Out.Flush();
         context.Note(
             "Open this address in a browser on this machine. Anybody who has it has your permissions. Ctrl-C ends the "

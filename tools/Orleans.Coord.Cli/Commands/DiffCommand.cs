@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -88,12 +89,10 @@ internal sealed class DiffCommand : CliCommand
     {
         if (context.Json)
         {
-            context.WriteJson(json =>
+            context.WriteJson(new JsonObject
             {
-                json.WriteStartObject();
-                json.WriteString("path", difference.Below.Length == 0 ? "/" : difference.Below);
-                json.WriteString("difference", difference.Word);
-                json.WriteEndObject();
+                ["path"] = difference.Below.Length == 0 ? "/" : difference.Below,
+                ["difference"] = difference.Word,
             });
             return;
         }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -33,12 +34,7 @@ internal sealed class DoctorCommand : CliCommand
         List<Finding> findings = await examination.RunAsync();
         if (context.Json)
         {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                StatusScreen.Write(json, findings);
-                json.WriteEndObject();
-            });
+            context.WriteJson(new JsonObject { ["findings"] = findings.ToJson(StatusScreen.ToJson) });
         }
         else
         {

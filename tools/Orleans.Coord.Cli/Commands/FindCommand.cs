@@ -59,7 +59,7 @@ internal sealed class FindCommand : CliCommand
         progress.Dispose();
         if (context.Json)
         {
-            context.WriteJson(json => TreeJson.Write(json, found, withData: false));
+            context.Out.WriteLine(TreeJson.Compose(found, withData: false));
         }
         else
         {

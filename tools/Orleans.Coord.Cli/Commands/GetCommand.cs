@@ -76,13 +76,7 @@ internal sealed class GetCommand : CliCommand
         }
         else if (context.Json)
         {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                JsonText.Write(json, path, node.Stat);
-                DataText.Write(json, "data", node.Data.Span);
-                json.WriteEndObject();
-            });
+            context.WriteJson(JsonText.Of(path, node.Stat).WithData(node.Data.Span));
         }
         else if (node.Data.IsEmpty)
         {

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
 namespace Orleans.Coord.Cli;
@@ -75,15 +76,10 @@ internal sealed class GrepCommand : CliCommand
             return 0;
         }
 
+        IEnumerable<string> lines = text.Split('\n').Where(line => regex.IsMatch(line));
         if (context.Json)
         {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                json.WriteString("path", node.Path);
-                JsonText.Write(json, "lines", text.Split('\n').Where(line => regex.IsMatch(line)));
-                json.WriteEndObject();
-            });
+            context.WriteJson(new JsonObject { ["path"] = node.Path, ["lines"] = lines.ToJson() });
         }
         else if (context.Get(_names))
         {
@@ -91,7 +87,7 @@ internal sealed class GrepCommand : CliCommand
         }
         else
         {
-            foreach (string line in text.Split('\n').Where(line => regex.IsMatch(line)))
+            foreach (string line in lines)
             {
                 string marked = regex.Replace(line.TrimEnd('\r'), match => context.Paint.Bad(match.Value));
                 context.Out.WriteLine($"{context.Paint.Name(node.Path)}: {marked}");

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -178,19 +179,13 @@ internal sealed class HistoryCommand : CliCommand
     {
         if (context.Json)
         {
-            context.WriteJson(json =>
+            context.WriteJson(new JsonObject
             {
-                json.WriteStartObject();
-                json.WriteString("zxid", Units.Hex(change.Zxid));
-                if (change.Time > 0)
-                {
-                    json.WriteString("time", DateTimeOffset.FromUnixTimeMilliseconds(change.Time));
-                }
-
-                json.WriteString("event", WatchCommand.WordOf(change.Kind));
-                json.WriteString("path", change.Path);
-                json.WriteEndObject();
-            });
+                ["zxid"] = Units.Hex(change.Zxid),
+                ["time"] = change.Time > 0 ? DateTimeOffset.FromUnixTimeMilliseconds(change.Time) : null,
+                ["event"] = WatchCommand.WordOf(change.Kind),
+                ["path"] = change.Path,
+            }.WithoutNulls());
         }
         else
         {

@@ -72,14 +72,7 @@ internal sealed class JobsCommand : CliCommand
             throw new CliException(Plain(text), ExitCode.Conflict);
         }
 
-        if (context.Json)
-        {
-            context.WriteJson(json => new JsonObject { ["path"] = report.Path, ["changed"] = isDone }.WriteTo(json));
-        }
-        else if (!context.Quiet)
-        {
-            context.Out.WriteLine(Plain(text));
-        }
+        context.Report(new JsonObject { ["path"] = report.Path, ["changed"] = isDone }, Plain(text));
 
         if (job.Hosts == 0 && action != JobAction.Pause)
         {
@@ -98,8 +91,7 @@ internal sealed class JobsCommand : CliCommand
         JobReport[] readable = [.. found.Where(static one => one.Job is not null)];
         if (context.Json)
         {
-            context.WriteJson(
-                json => new JsonArray([.. readable.Select(one => JobBoard.ToJson(one.Path, one.Job!))]).WriteTo(json));
+            context.WriteJson(readable.ToJson(static one => JobBoard.ToJson(one.Path, one.Job!)));
         }
         else if (readable.Length > 0)
         {

@@ -84,7 +84,7 @@ internal sealed class ListCommand : CliCommand
         progress.Dispose();
         if (context.Json)
         {
-            context.WriteJson(json => TreeJson.Write(json, shown, withData: false));
+            context.Out.WriteLine(TreeJson.Compose(shown, withData: false));
         }
         else
         {

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
 namespace Orleans.Coord.Cli;
@@ -72,7 +72,7 @@ internal sealed partial class LocksCommand : CliCommand
 
         if (context.Json)
         {
-            context.WriteJson(json => WriteJson(json, found, origins));
+            context.WriteJson(found.ToJson(report => ToJson(report, origins)));
         }
         else if (found.Count == 0)
         {
@@ -125,7 +125,7 @@ internal sealed partial class LocksCommand : CliCommand
 
         if (context.Json)
         {
-            context.WriteJson(json => WriteJson(json, freed, []));
+            context.WriteJson(freed.ToJson(static report => ToJson(report, [])));
         }
         else if (!context.Quiet)
         {
@@ -184,53 +184,24 @@ internal sealed partial class LocksCommand : CliCommand
         return new(word, paint.Good);
     }
 
-    private static void WriteJson(Utf8JsonWriter json, List<LockReport> found, Dictionary<long, string> origins)
+    private static JsonObject ToJson(LockReport report, Dictionary<long, string> origins) => new JsonObject
     {
-        json.WriteStartArray();
-        foreach (LockReport report in found)
-        {
-            json.WriteStartObject();
-            json.WriteString("path", report.Path);
-            json.WriteString("kind", report.Kind);
-            if (report.Places is { } places)
-            {
-                json.WriteNumber("places", places);
-            }
+        ["path"] = report.Path,
+        ["kind"] = report.Kind,
+        ["places"] = report.Places,
+        ["holders"] = report.Holders.ToJson(person => ToJson(person, origins)),
+        ["waiters"] = report.Waiters.ToJson(person => ToJson(person, origins)),
+    }.WithoutNulls();
 
-            WriteJson(json, "holders", report.Holders, origins);
-            WriteJson(json, "waiters", report.Waiters, origins);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    }
-
-    private static void WriteJson(
-        Utf8JsonWriter json, string name, IReadOnlyList<LockPerson> people, Dictionary<long, string> origins)
+    private static JsonObject ToJson(LockPerson person, Dictionary<long, string> origins) => new JsonObject
     {
-        json.WriteStartArray(name);
-        foreach (LockPerson person in people)
-        {
-            json.WriteStartObject();
-            json.WriteString("who", person.Who);
-            json.WriteString("znode", person.Path);
-            json.WriteBoolean("reader", person.IsReader);
-            json.WriteString("since", DateTimeOffset.FromUnixTimeMilliseconds(person.SinceMs));
-            json.WriteNumber("fencingToken", person.FencingToken);
-            json.WriteString("session", Units.Hex(person.Session));
-            if (origins.TryGetValue(person.Session, out string? from))
-            {
-                json.WriteString("from", from);
-            }
-
-            if (person.Behind is { } behind)
-            {
-                json.WriteString("behind", behind);
-            }
-
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    }
+        ["who"] = person.Who,
+        ["znode"] = person.Path,
+        ["reader"] = person.IsReader,
+        ["since"] = DateTimeOffset.FromUnixTimeMilliseconds(person.SinceMs),
+        ["fencingToken"] = person.FencingToken,
+        ["session"] = Units.Hex(person.Session),
+        ["from"] = origins.GetValueOrDefault(person.Session),
+        ["behind"] = person.Behind,
+    }.WithoutNulls();
 }

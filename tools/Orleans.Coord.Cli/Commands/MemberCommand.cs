@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Cli;
@@ -50,13 +51,7 @@ internal sealed class MemberCommand : CliCommand
     {
         if (context.Json)
         {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                json.WriteNumber("id", state.Member.Id);
-                json.WriteString("state", state.State);
-                json.WriteEndObject();
-            });
+            context.WriteJson(new JsonObject { ["id"] = state.Member.Id, ["state"] = state.State });
         }
         else if (state.Serves)
         {

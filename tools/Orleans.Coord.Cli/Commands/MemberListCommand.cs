@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Tree;
 
@@ -45,7 +46,8 @@ internal sealed class MemberListCommand : CliCommand
         MemberState[] members = await Ensemble.AskAsync(context, config);
         if (context.Json)
         {
-            WriteJson(context, config, members);
+            context.WriteJson(
+                new JsonObject { ["version"] = Units.Hex(config.Version), ["members"] = members.ToJson(ToJson) });
             return ExitCode.Ok;
         }
 
@@ -86,27 +88,15 @@ internal sealed class MemberListCommand : CliCommand
         table.Write(context.Out, context.Paint, !context.Quiet);
     }
 
-    private static void WriteJson(CommandContext context, EnsembleConfig config, MemberState[] members) =>
-        context.WriteJson(json =>
-        {
-            json.WriteStartObject();
-            json.WriteString("version", Units.Hex(config.Version));
-            json.WriteStartArray("members");
-            foreach (MemberState one in members)
-            {
-                json.WriteStartObject();
-                json.WriteNumber("id", one.Member.Id);
-                json.WriteString("kind", one.Kind);
-                json.WriteString("state", one.State);
-                json.WriteString("zxid", one.Zxid is { } zxid ? Units.Hex(zxid) : null);
-                json.WriteString("peers", Peers(one));
-                json.WriteString("clients", one.Member.Clients);
-                json.WriteEndObject();
-            }
-
-            json.WriteEndArray();
-            json.WriteEndObject();
-        });
+    private static JsonObject ToJson(MemberState one) => new()
+    {
+        ["id"] = one.Member.Id,
+        ["kind"] = one.Kind,
+        ["state"] = one.State,
+        ["zxid"] = one.Zxid is { } zxid ? Units.Hex(zxid) : null,
+        ["peers"] = Peers(one),
+        ["clients"] = one.Member.Clients,
+    };
 
     private static string Zxid(long? zxid) => zxid is { } known ? Units.Hex(known) : "-";
 

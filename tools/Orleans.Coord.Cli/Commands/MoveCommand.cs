@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -48,20 +49,8 @@ internal sealed class MoveCommand : CliCommand
             await Build(client, to, read, counters).CommitAsync(limit);
             return true;
         });
-        if (context.Json)
-        {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                json.WriteString("path", to);
-                json.WriteNumber("moved", read.Count);
-                json.WriteEndObject();
-            });
-        }
-        else if (!context.Quiet)
-        {
-            context.Out.WriteLine($"{Units.Count(read.Count, "znode")} moved");
-        }
+        context.Report(
+            new JsonObject { ["path"] = to, ["moved"] = read.Count }, $"{Units.Count(read.Count, "znode")} moved");
 
         return ExitCode.Ok;
     }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -56,21 +57,9 @@ internal sealed class RemoveCommand : CliCommand
         long deleted = context.Get(_recursive)
             ? await DeleteTreeAsync(context, path)
             : await DeleteAsync(context, path);
-        if (context.Json)
-        {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                json.WriteString("path", path);
-                json.WriteNumber("deleted", deleted);
-                json.WriteEndObject();
-            });
-        }
-        else if (!context.Quiet)
-        {
-            context.Out.WriteLine(
-                deleted == 1 && !Stays(context, path) ? $"{path} deleted" : $"{Units.Count(deleted, "znode")} deleted");
-        }
+        context.Report(
+            new JsonObject { ["path"] = path, ["deleted"] = deleted },
+            deleted == 1 && !Stays(context, path) ? $"{path} deleted" : $"{Units.Count(deleted, "znode")} deleted");
 
         return ExitCode.Ok;
     }

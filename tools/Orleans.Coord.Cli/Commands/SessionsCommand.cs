@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -70,7 +70,7 @@ internal sealed class SessionsCommand : CliCommand
 
         if (context.Json)
         {
-            context.WriteJson(json => Write(json, found));
+            context.WriteJson(found.ToJson(ToJson));
         }
         else if (found.Count == 0)
         {
@@ -140,40 +140,16 @@ internal sealed class SessionsCommand : CliCommand
         }
     }
 
-    private static void Write(Utf8JsonWriter json, List<SessionReport> found)
+    private static JsonObject ToJson(SessionReport one) => new JsonObject
     {
-        json.WriteStartArray();
-        foreach (SessionReport one in found)
-        {
-            json.WriteStartObject();
-            json.WriteString("session", Units.Hex(one.Id));
-            json.WriteString("from", one.From);
-            json.WriteString("server", one.Server);
-            if (one.TimeoutMs is { } timeout)
-            {
-                json.WriteNumber("timeoutMs", timeout);
-            }
-
-            if (one.SinceMs is { } since)
-            {
-                json.WriteString("connectedSince", DateTimeOffset.FromUnixTimeMilliseconds(since));
-            }
-
-            if (one.Waiting is { } waiting)
-            {
-                json.WriteNumber("waiting", waiting);
-            }
-
-            json.WriteString("lastOperation", one.LastOperation);
-            JsonText.Write(json, "ephemerals", one.Ephemerals);
-            if (one.Watches is { } watches)
-            {
-                JsonText.Write(json, "watches", watches);
-            }
-
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    }
+        ["session"] = Units.Hex(one.Id),
+        ["from"] = one.From,
+        ["server"] = one.Server,
+        ["timeoutMs"] = one.TimeoutMs,
+        ["connectedSince"] = one.SinceMs is { } since ? DateTimeOffset.FromUnixTimeMilliseconds(since) : null,
+        ["waiting"] = one.Waiting,
+        ["lastOperation"] = one.LastOperation,
+        ["ephemerals"] = one.Ephemerals.ToJson(),
+        ["watches"] = one.Watches?.ToJson(),
+    }.WithoutNulls(except: ["from", "server", "lastOperation"]);
 }

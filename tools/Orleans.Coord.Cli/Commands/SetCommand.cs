@@ -49,19 +49,8 @@ internal sealed class SetCommand : CliCommand
                 Failures.Explain(written.Code, path) + advice, Failures.CodeOf(written.Code));
         }
 
-        if (context.Json)
-        {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                JsonText.Write(json, path, written.Value);
-                json.WriteEndObject();
-            });
-        }
-        else if (!context.Quiet)
-        {
-            context.Out.WriteLine($"{path}: version {written.Value.Version}, {Units.Size(data.Length)}");
-        }
+        context.Report(
+            JsonText.Of(path, written.Value), $"{path}: version {written.Value.Version}, {Units.Size(data.Length)}");
 
         return ExitCode.Ok;
     }

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text.Json.Nodes;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Cli;
@@ -80,14 +81,7 @@ internal sealed class SnapshotSaveCommand : CliCommand
         string zxid = answer.Headers.TryGetValues("last_zxid", out IEnumerable<string>? values) ? values.First() : "?";
         if (context.Json)
         {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                json.WriteString("file", file);
-                json.WriteString("zxid", zxid);
-                json.WriteNumber("bytes", written);
-                json.WriteEndObject();
-            });
+            context.WriteJson(new JsonObject { ["file"] = file, ["zxid"] = zxid, ["bytes"] = written });
         }
         else
         {

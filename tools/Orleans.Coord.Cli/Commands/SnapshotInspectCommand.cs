@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
@@ -58,18 +59,18 @@ internal sealed class SnapshotInspectCommand : CliCommand
             ephemerals += Znodes.IsEphemeral(znode.Stat) ? 1 : 0;
             sizes.Add(znode.Path, bytes);
         });
-        (string Name, string Text, string? Json)[] facts =
+        (string Name, string Text, long? Number)[] facts =
         [
             ("file", file, null),
-            ("size", Units.Size(new FileInfo(file).Length), Number(new FileInfo(file).Length)),
+            ("size", Units.Size(new FileInfo(file).Length), new FileInfo(file).Length),
             ("zxid", Units.Hex(machine.LastApplied), null),
             ("digest", machine.Digest.ToString("x16", CultureInfo.InvariantCulture), null),
-            ("znodes", Grouped(machine.ZnodeCount), Number(machine.ZnodeCount)),
-            ("ephemerals", Grouped(ephemerals), Number(ephemerals)),
-            ("data", Units.Size(data), Number(data)),
-            ("sessions", Grouped(machine.Sessions.Count), Number(machine.Sessions.Count)),
+            ("znodes", Grouped(machine.ZnodeCount), machine.ZnodeCount),
+            ("ephemerals", Grouped(ephemerals), ephemerals),
+            ("data", Units.Size(data), data),
+            ("sessions", Grouped(machine.Sessions.Count), machine.Sessions.Count),
             ("members", Members(machine), null),
-            ("featureLevel", Number(machine.FeatureLevel), Number(machine.FeatureLevel)),
+            ("featureLevel", machine.FeatureLevel.ToString(CultureInfo.InvariantCulture), machine.FeatureLevel),
         ];
         Write(context, facts, [.. sizes.Largest(context.Get(_count) ?? UsualCount)]);
         return Task.FromResult(ExitCode.Ok);
@@ -102,8 +103,6 @@ internal sealed class SnapshotInspectCommand : CliCommand
         }
     }
 
-    private static string Number(long value) => value.ToString(CultureInfo.InvariantCulture);
-
     private static string Grouped(long value) => value.ToString("N0", CultureInfo.InvariantCulture);
 
     private static string Members(CoordStateMachine machine) => machine.Ensemble.IsEmpty
@@ -111,33 +110,16 @@ internal sealed class SnapshotInspectCommand : CliCommand
         : string.Join(", ", machine.Ensemble.Members.Select(static one => one.Id));
 
     private static void Write(
-        CommandContext context, (string Name, string Text, string? Json)[] facts,
+        CommandContext context, (string Name, string Text, long? Number)[] facts,
         (string Path, long Bytes, long Znodes)[] largest)
     {
         if (context.Json)
         {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                foreach ((string name, string text, string? number) in facts)
-                {
-                    json.WritePropertyName(name);
-                    json.WriteRawValue(number ?? JsonText.Compose(value => value.WriteStringValue(text)));
-                }
-
-                json.WriteStartArray("largest");
-                foreach ((string path, long bytes, long znodes) in largest)
-                {
-                    json.WriteStartObject();
-                    json.WriteString("path", path);
-                    json.WriteNumber("bytes", bytes);
-                    json.WriteNumber("znodes", znodes);
-                    json.WriteEndObject();
-                }
-
-                json.WriteEndArray();
-                json.WriteEndObject();
-            });
+            var json = new JsonObject(facts.Select(static fact =>
+                KeyValuePair.Create<string, JsonNode?>(fact.Name, (JsonNode?)fact.Number ?? fact.Text)));
+            json["largest"] = largest.ToJson(
+                static one => new JsonObject { ["path"] = one.Path, ["bytes"] = one.Bytes, ["znodes"] = one.Znodes });
+            context.WriteJson(json);
             return;
         }
 

@@ -31,12 +31,7 @@ internal sealed class StatCommand : CliCommand
             ?? throw new CliException($"There is no znode {path}.");
         if (context.Json)
         {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                JsonText.Write(json, path, stat);
-                json.WriteEndObject();
-            });
+            context.WriteJson(JsonText.Of(path, stat));
         }
         else if (!context.Quiet)
         {

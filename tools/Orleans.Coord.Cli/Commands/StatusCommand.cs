@@ -23,7 +23,7 @@ internal sealed class StatusCommand : CliCommand
         List<Finding> findings = StatusChecks.Find(servers);
         if (context.Json)
         {
-            context.WriteJson(json => StatusScreen.Write(json, servers, findings));
+            context.WriteJson(StatusScreen.ToJson(servers, findings));
         }
         else if (!context.Quiet)
         {

@@ -44,7 +44,7 @@ internal sealed class TopCommand : CliCommand
             {
                 if (context.Json)
                 {
-                    context.WriteJson(json => StatusScreen.Write(json, servers, findings));
+                    context.WriteJson(StatusScreen.ToJson(servers, findings));
                 }
                 else
                 {

@@ -48,7 +48,7 @@ internal sealed class TreeCommand : CliCommand
         progress.Dispose();
         if (context.Json)
         {
-            context.WriteJson(json => TreeJson.Write(json, nodes, context.Get(_data)));
+            context.Out.WriteLine(TreeJson.Compose(nodes, context.Get(_data)));
             return ExitCode.Ok;
         }
 

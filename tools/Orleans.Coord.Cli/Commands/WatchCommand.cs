@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Globalization;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -119,20 +120,14 @@ internal sealed class WatchCommand : CliCommand
     {
         if (context.Json)
         {
-            context.WriteJson(json =>
+            context.WriteJson(new JsonObject
             {
-                json.WriteStartObject();
-                json.WriteString("time", DateTimeOffset.UtcNow);
-                json.WriteString("event", WordOf(what.Kind));
-                json.WriteString("path", what.Path);
-                if (what.Zxid > 0)
-                {
-                    json.WriteString("zxid", Units.Hex(what.Zxid));
-                }
-
-                json.WriteString("what", change);
-                json.WriteEndObject();
-            });
+                ["time"] = DateTimeOffset.UtcNow,
+                ["event"] = WordOf(what.Kind),
+                ["path"] = what.Path,
+                ["zxid"] = what.Zxid > 0 ? Units.Hex(what.Zxid) : null,
+                ["what"] = change,
+            }.WithoutNulls());
         }
         else
         {

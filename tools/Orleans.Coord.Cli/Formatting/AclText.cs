@@ -1,4 +1,3 @@
-using System.Text.Json;
 using System.Text.RegularExpressions;
 
 namespace Orleans.Coord.Cli;
@@ -45,10 +44,6 @@ internal static partial class AclText
     /// <summary>Reads entries, each an argument of its own or separated by commas. An id may contain commas.</summary>
     public static IReadOnlyList<Acl> ParseAll(IEnumerable<string> texts) =>
         [.. texts.SelectMany(text => Separator().Split(text)).Where(static text => text.Length > 0).Select(Parse)];
-
-    /// <summary>An array of entries.</summary>
-    public static void Write(Utf8JsonWriter json, string name, IEnumerable<Acl> entries) =>
-        JsonText.Write(json, name, entries.Select(Format));
 
     // A separator after a whole entry, and not a comma or a blank in a certificate's subject.
     [GeneratedRegex(@"(?<=:.*:[a-z]*)\s*,[,\s]*|(?<=:.*:[cdrwaCDRWA]+)[,;\s]+")]

@@ -1,5 +1,6 @@
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Unicode;
 
 namespace Orleans.Coord.Cli;
@@ -95,18 +96,11 @@ internal static class DataText
         return text.ToString().TrimEnd('\n');
     }
 
-    /// <summary>
-    /// Writes data as a JSON property: <c>NAME</c> when it is text, <c>NAMEBase64</c> when it is not.
-    /// </summary>
-    public static void Write(Utf8JsonWriter json, string name, ReadOnlySpan<byte> data)
+    /// <summary>Adds data to an object: as <c>data</c> when it is text, as <c>dataBase64</c> when it is not.</summary>
+    public static JsonObject WithData(this JsonObject json, ReadOnlySpan<byte> data)
     {
-        if (AsText(data) is { } text)
-        {
-            json.WriteString(name, text);
-        }
-        else
-        {
-            json.WriteBase64String(name + "Base64", data);
-        }
+        string? text = AsText(data);
+        json.Add(text is null ? "dataBase64" : "data", text ?? Convert.ToBase64String(data));
+        return json;
     }
 }

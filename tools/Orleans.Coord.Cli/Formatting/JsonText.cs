@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 
 namespace Orleans.Coord.Cli;
@@ -25,42 +26,47 @@ internal static partial class JsonText
             : text;
     }
 
-    /// <summary>A znode's metadata as an object's properties.</summary>
-    public static void Write(Utf8JsonWriter json, string path, Stat stat)
-    {
-        json.WriteString("path", path);
-        json.WriteString("kind", Znodes.Kind(stat));
-        json.WriteNumber("version", stat.Version);
-        json.WriteNumber("dataLength", stat.DataLength);
-        json.WriteNumber("children", stat.NumChildren);
-        json.WriteNumber("childVersion", stat.Cversion);
-        json.WriteNumber("aclVersion", stat.Aversion);
-        json.WriteString("createdZxid", Units.Hex(stat.Czxid));
-        json.WriteString("modifiedZxid", Units.Hex(stat.Mzxid));
-        json.WriteString("childrenZxid", Units.Hex(stat.Pzxid));
-        json.WriteString("created", DateTimeOffset.FromUnixTimeMilliseconds(stat.Ctime));
-        json.WriteString("modified", DateTimeOffset.FromUnixTimeMilliseconds(stat.Mtime));
-        if (Znodes.IsEphemeral(stat))
-        {
-            json.WriteString("session", Units.Hex(stat.EphemeralOwner));
-        }
+    /// <summary>One JSON value as text.</summary>
+    public static string Compose(JsonNode value) => Compose(json => value.WriteTo(json));
 
-        if (Znodes.TimeToLive(stat) is { } ttl)
-        {
-            json.WriteNumber("ttlMs", (long)ttl.TotalMilliseconds);
-        }
-    }
+    /// <summary>A znode's metadata.</summary>
+    public static JsonObject Of(string path, Stat stat) => new JsonObject
+    {
+        ["path"] = path,
+        ["kind"] = Znodes.Kind(stat),
+        ["version"] = stat.Version,
+        ["dataLength"] = stat.DataLength,
+        ["children"] = stat.NumChildren,
+        ["childVersion"] = stat.Cversion,
+        ["aclVersion"] = stat.Aversion,
+        ["createdZxid"] = Units.Hex(stat.Czxid),
+        ["modifiedZxid"] = Units.Hex(stat.Mzxid),
+        ["childrenZxid"] = Units.Hex(stat.Pzxid),
+        ["created"] = DateTimeOffset.FromUnixTimeMilliseconds(stat.Ctime),
+        ["modified"] = DateTimeOffset.FromUnixTimeMilliseconds(stat.Mtime),
+        ["session"] = Znodes.IsEphemeral(stat) ? Units.Hex(stat.EphemeralOwner) : null,
+        ["ttlMs"] = (long?)Znodes.TimeToLive(stat)?.TotalMilliseconds,
+    }.WithoutNulls();
+
+    /// <summary>An array with a value for each item.</summary>
+    public static JsonArray ToJson<T>(this IEnumerable<T> items, Func<T, JsonNode?> value) =>
+        new([.. items.Select(value)]);
 
     /// <summary>An array of strings.</summary>
-    public static void Write(Utf8JsonWriter json, string name, IEnumerable<string> values)
+    public static JsonArray ToJson(this IEnumerable<string> texts) => texts.ToJson(static text => text);
+
+    /// <summary>Removes the properties that are null, except the named ones.</summary>
+    public static JsonObject WithoutNulls(this JsonObject json, params string[] except)
     {
-        json.WriteStartArray(name);
-        foreach (string value in values)
+        for (int i = json.Count - 1; i >= 0; i--)
         {
-            json.WriteStringValue(value);
+            if (json.GetAt(i) is (var name, null) && !except.Contains(name))
+            {
+                json.RemoveAt(i);
+            }
         }
 
-        json.WriteEndArray();
+        return json;
     }
 
     // .NET escapes emoji and no-break spaces with every encoder, and then nobody can read or grep them. An escaped

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -103,5 +103,18 @@ internal sealed class CommandContext(
     }
 
     /// <summary>Writes one JSON value and a line end.</summary>
-    public void WriteJson(Action<Utf8JsonWriter> write) => Out.WriteLine(JsonText.Compose(write));
+    public void WriteJson(JsonNode value) => Out.WriteLine(JsonText.Compose(value));
+
+    /// <summary>Prints what a change has done: as JSON, or else as a line that --quiet leaves out.</summary>
+    public void Report(JsonNode json, string line)
+    {
+        if (Json)
+        {
+            WriteJson(json);
+        }
+        else if (!Quiet)
+        {
+            Out.WriteLine(line);
+        }
+    }
 }

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.Cli;
@@ -15,12 +15,10 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
     {
         if (context.Json)
         {
-            context.WriteJson(json =>
+            context.WriteJson(new JsonObject
             {
-                json.WriteStartObject();
-                WriteArray(json, "namespaces", catalog.Namespaces, WriteSpace);
-                WriteArray(json, "silos", SiloIds(), WriteSilo);
-                json.WriteEndObject();
+                ["namespaces"] = catalog.Namespaces.ToJson(SpaceJson),
+                ["silos"] = SiloIds().ToJson(SiloJson),
             });
             return;
         }
@@ -56,12 +54,7 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
     {
         if (context.Json)
         {
-            context.WriteJson(json =>
-            {
-                json.WriteStartObject();
-                WriteArray(json, "namespaces", spaces, WriteSpace);
-                json.WriteEndObject();
-            });
+            context.WriteJson(new JsonObject { ["namespaces"] = spaces.ToJson(SpaceJson) });
             return;
         }
 
@@ -106,20 +99,6 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
         MemberRole.Leaving => $"-{member.Silo}",
         _ => $"{member.Silo}",
     };
-
-    private static void WriteArray<T>(
-        Utf8JsonWriter json, string name, IEnumerable<T> items, Action<Utf8JsonWriter, T> write)
-    {
-        json.WriteStartArray(name);
-        foreach (T item in items)
-        {
-            json.WriteStartObject();
-            write(json, item);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    }
 
     private void NoteIfOld()
     {
@@ -169,30 +148,30 @@ internal sealed class GridText(CommandContext context, Catalog catalog, GridStat
         silos.Write(context.Out, context.Paint, withHeadings: true);
     }
 
-    private void WriteSilo(Utf8JsonWriter json, int id)
+    private JsonObject SiloJson(int id) => new()
     {
-        json.WriteNumber("id", id);
-        json.WriteString("state", StateOf(id));
-        json.WriteString("zone", status.Find(id)?.Zone);
-        json.WriteNumber("members", On(id).Length);
-        json.WriteNumber("leaders", LeadersOn(id));
-    }
+        ["id"] = id,
+        ["state"] = StateOf(id),
+        ["zone"] = status.Find(id)?.Zone,
+        ["members"] = On(id).Length,
+        ["leaders"] = LeadersOn(id),
+    };
 
-    private void WriteSpace(Utf8JsonWriter json, Space space)
+    private JsonObject SpaceJson(Space space) => new()
     {
-        json.WriteString("name", space.Name);
-        json.WriteString("pool", space.Pool);
-        json.WriteNumber("port", space.Port);
-        json.WriteNumber("memoryBytes", space.MemoryBytes);
-        json.WriteNumber("rate", space.Rate ?? 0);
-        json.WriteString("state", HealthOf(space, status));
-        WriteArray(json, "members", space.Members, (_, member) =>
+        ["name"] = space.Name,
+        ["pool"] = space.Pool,
+        ["port"] = space.Port,
+        ["memoryBytes"] = space.MemoryBytes,
+        ["rate"] = space.Rate ?? 0,
+        ["state"] = HealthOf(space, status),
+        ["members"] = space.Members.ToJson(member => new JsonObject
         {
-            json.WriteNumber("id", member.Id);
-            json.WriteNumber("silo", member.Silo);
-            json.WriteString("role", Word(member.Role));
-            json.WriteString("state", StateOf(space, member));
-            json.WriteString("fault", status.Find(space, member)?.Fault);
-        });
-    }
+            ["id"] = member.Id,
+            ["silo"] = member.Silo,
+            ["role"] = Word(member.Role),
+            ["state"] = StateOf(space, member),
+            ["fault"] = status.Find(space, member)?.Fault,
+        }),
+    };
 }

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using Spectre.Console;
 using Spectre.Console.Rendering;
 
@@ -87,53 +87,32 @@ internal static class StatusScreen
         }
     }
 
-    /// <summary>Writes the servers and the findings as JSON.</summary>
-    public static void Write(Utf8JsonWriter json, IReadOnlyList<ServerStatus> servers, IReadOnlyList<Finding> findings)
+    /// <summary>The servers and the findings as JSON.</summary>
+    public static JsonObject ToJson(IReadOnlyList<ServerStatus> servers, IReadOnlyList<Finding> findings) =>
+        new() { ["servers"] = servers.ToJson(ToJson), ["findings"] = findings.ToJson(ToJson) };
+
+    /// <summary>A finding as JSON.</summary>
+    public static JsonObject ToJson(Finding finding) => new JsonObject
     {
-        json.WriteStartObject();
-        json.WriteStartArray("servers");
-        foreach (ServerStatus server in servers)
-        {
-            json.WriteStartObject();
-            json.WriteString("server", server.Server.ToString());
-            json.WriteBoolean("answers", server.Problem is null);
-            Write(json, "problem", server.Problem);
-            Write(json, "role", server.Role);
-            Write(json, "zxid", server.Zxid is { } zxid ? Units.Hex(zxid) : null);
-            Write(json, "version", server.Version);
-            Write(json, "connections", server.Connections);
-            Write(json, "outstanding", server.Outstanding);
-            Write(json, "znodes", server.Znodes);
-            json.WriteStartObject("figures");
-            foreach ((string name, string value) in server.Figures)
-            {
-                json.WriteString(name, value);
-            }
+        ["severity"] = finding.Word.ToLowerInvariant(),
+        ["what"] = finding.What,
+        ["advice"] = finding.Advice.Length > 0 ? finding.Advice : null,
+    }.WithoutNulls();
 
-            json.WriteEndObject();
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-        Write(json, findings);
-        json.WriteEndObject();
-    }
-
-    /// <summary>Writes the findings as JSON.</summary>
-    public static void Write(Utf8JsonWriter json, IReadOnlyList<Finding> findings)
+    private static JsonObject ToJson(ServerStatus server) => new JsonObject
     {
-        json.WriteStartArray("findings");
-        foreach (Finding finding in findings)
-        {
-            json.WriteStartObject();
-            json.WriteString("severity", finding.Word.ToLowerInvariant());
-            json.WriteString("what", finding.What);
-            Write(json, "advice", finding.Advice.Length > 0 ? finding.Advice : null);
-            json.WriteEndObject();
-        }
-
-        json.WriteEndArray();
-    }
+        ["server"] = server.Server.ToString(),
+        ["answers"] = server.Problem is null,
+        ["problem"] = server.Problem,
+        ["role"] = server.Role,
+        ["zxid"] = server.Zxid is { } zxid ? Units.Hex(zxid) : null,
+        ["version"] = server.Version,
+        ["connections"] = server.Connections,
+        ["outstanding"] = server.Outstanding,
+        ["znodes"] = server.Znodes,
+        ["figures"] = new JsonObject(
+            server.Figures.Select(static one => KeyValuePair.Create<string, JsonNode?>(one.Key, one.Value))),
+    }.WithoutNulls();
 
     /// <summary>The indexes of the columns that fit the terminal.</summary>
     private static int[] Fitting(string[] headings, string[][] rows, int width)
@@ -200,20 +179,4 @@ internal static class StatusScreen
     }
 
     private static string Number(long? value) => value is { } known ? $"{known:N0}" : Unknown;
-
-    private static void Write(Utf8JsonWriter json, string name, string? value)
-    {
-        if (value is not null)
-        {
-            json.WriteString(name, value);
-        }
-    }
-
-    private static void Write(Utf8JsonWriter json, string name, long? value)
-    {
-        if (value is { } known)
-        {
-            json.WriteNumber(name, known);
-        }
-    }
 }

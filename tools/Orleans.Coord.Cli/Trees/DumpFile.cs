@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -14,15 +15,8 @@ internal static class DumpFile
     private static readonly string[] _keys = ["coordDump", "root", "zxid", "znodes"];
 
     /// <summary>The first line of a dump.</summary>
-    public static string Heading(string root, long zxid, int znodes) => JsonText.Compose(json =>
-    {
-        json.WriteStartObject();
-        json.WriteNumber("coordDump", Version);
-        json.WriteString("root", root);
-        json.WriteString("zxid", Units.Hex(zxid));
-        json.WriteNumber("znodes", znodes);
-        json.WriteEndObject();
-    });
+    public static string Heading(string root, long zxid, int znodes) => JsonText.Compose(
+        new JsonObject { ["coordDump"] = Version, ["root"] = root, ["zxid"] = Units.Hex(zxid), ["znodes"] = znodes });
 
     /// <summary>Writes a dump, many lines at a time: standard output has no buffer of its own.</summary>
     public static void Write(TextWriter writer, string heading, IEnumerable<DumpedZnode> znodes)

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
@@ -29,32 +30,17 @@ internal sealed record DumpedZnode(
     };
 
     /// <summary>One line of a dump.</summary>
-    public string ToLine() => JsonText.Compose(json =>
+    public string ToLine()
     {
-        json.WriteStartObject();
-        json.WriteString("path", Below);
-        if (Kind != "persistent")
+        JsonObject line = new JsonObject
         {
-            json.WriteString("kind", Kind);
-        }
-
-        if (TimeToLive is { } ttl)
-        {
-            json.WriteNumber("ttlMs", (long)ttl.TotalMilliseconds);
-        }
-
-        if (Acl is not null && !Acl.SequenceEqual([Coord.Acl.Open]))
-        {
-            AclText.Write(json, "acl", Acl);
-        }
-
-        if (!Data.IsEmpty)
-        {
-            DataText.Write(json, "data", Data.Span);
-        }
-
-        json.WriteEndObject();
-    });
+            ["path"] = Below,
+            ["kind"] = Kind == "persistent" ? null : Kind,
+            ["ttlMs"] = (long?)TimeToLive?.TotalMilliseconds,
+            ["acl"] = Acl is null || Acl.SequenceEqual([Coord.Acl.Open]) ? null : Acl.Select(AclText.Format).ToJson(),
+        }.WithoutNulls();
+        return JsonText.Compose(Data.IsEmpty ? line : line.WithData(Data.Span));
+    }
 
     /// <summary>Reads a line of a dump.</summary>
     /// <exception cref="FormatException">The line cannot be read; the message says why.</exception>

@@ -1,39 +1,25 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Cli;
 
 /// <summary>Znodes as a JSON array.</summary>
 internal static class TreeJson
 {
-    /// <summary>Writes them.</summary>
-    public static void Write(Utf8JsonWriter json, IEnumerable<TreeNode> nodes, bool withData)
+    /// <summary>Composes them one by one, because there may be millions.</summary>
+    public static string Compose(IEnumerable<TreeNode> nodes, bool withData) => JsonText.Compose(json =>
     {
         json.WriteStartArray();
         foreach (TreeNode node in nodes)
         {
-            json.WriteStartObject();
-            if (node.IsHidden)
-            {
-                json.WriteString("path", node.Path);
-            }
-            else
-            {
-                JsonText.Write(json, node.Path, node.Stat);
-            }
-
+            JsonObject one = node.IsHidden ? new() { ["path"] = node.Path } : JsonText.Of(node.Path, node.Stat);
             if (node.IsDenied)
             {
-                json.WriteBoolean("denied", true);
+                one["denied"] = true;
             }
 
-            if (withData)
-            {
-                DataText.Write(json, "data", node.Data.Span);
-            }
-
-            json.WriteEndObject();
+            (withData ? one.WithData(node.Data.Span) : one).WriteTo(json);
         }
 
         json.WriteEndArray();
-    }
+    });
 }

@@ -69,27 +69,16 @@ internal sealed class CopyCommand : CliCommand
             throw new CliException($"{from} is ephemeral. It belongs to a session, and cannot be copied.");
         }
 
-        Link? other = context.Get(_servers) is { } servers ? context.LinkTo(servers) : null;
-        try
+        await using Link? other = context.Get(_servers) is { } servers ? context.LinkTo(servers) : null;
+        ClusterData.WarnIfNamed(context, to, other);
+        var writer = new TreeWriter(other ?? context.Link, to, existing, context.Cancellation)
         {
-            ClusterData.WarnIfNamed(context, to, other);
-            var writer = new TreeWriter(other ?? context.Link, to, existing, context.Cancellation)
-            {
-                Counters = context.Get(_noCounters) ? [] : await SequenceCounter.ReadAsync(context, from, persistent),
-            };
-            using ProgressLine progress = context.Progress("copying", persistent.Count);
-            await writer.WriteAsync(persistent, persistent.FirstHidden, progress);
-            progress.Dispose();
-            Report(context, writer);
-        }
-        finally
-        {
-            if (other is not null)
-            {
-                await other.DisposeAsync();
-            }
-        }
-
+            Counters = context.Get(_noCounters) ? [] : await SequenceCounter.ReadAsync(context, from, persistent),
+        };
+        using ProgressLine progress = context.Progress("copying", persistent.Count);
+        await writer.WriteAsync(persistent, persistent.FirstHidden, progress);
+        progress.Dispose();
+        Report(context, writer);
         return ExitCode.Ok;
     }
 

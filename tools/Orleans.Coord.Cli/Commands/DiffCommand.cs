@@ -46,23 +46,12 @@ internal sealed class DiffCommand : CliCommand
             throw CliException.Usage("Pass a second path, or another ensemble with --with.");
         }
 
-        Link? other = context.Get(_servers) is { } servers ? context.LinkTo(servers) : null;
-        List<TreeDifference> found;
-        try
-        {
-            List<DumpedZnode> one = await ReadAsync(context, left, "first");
-            var there = new CommandContext(
-                context.Parsed, other ?? context.Link, context.Terminal, "/", context.InShell, context.Cancellation);
-            found = TreeDifference.Between(one, await ReadAsync(there, right, "second"), context.Get(_acl));
-        }
-        finally
-        {
-            if (other is not null)
-            {
-                await other.DisposeAsync();
-            }
-        }
-
+        await using Link? other = context.Get(_servers) is { } servers ? context.LinkTo(servers) : null;
+        List<DumpedZnode> one = await ReadAsync(context, left, "first");
+        var there = new CommandContext(
+            context.Parsed, other ?? context.Link, context.Terminal, "/", context.InShell, context.Cancellation);
+        List<TreeDifference> found =
+            TreeDifference.Between(one, await ReadAsync(there, right, "second"), context.Get(_acl));
         found.ForEach(difference => Show(context, difference, left, right));
         if (found.Count == 0)
         {

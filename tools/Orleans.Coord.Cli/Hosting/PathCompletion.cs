@@ -43,29 +43,19 @@ internal static class PathCompletion
     {
         (string typed, string prefix) = Split(word);
         using var limit = new CancellationTokenSource(_patience);
-        Link link = Shell?.Link ?? new Link(await NamespaceOption.ApplyAsync(
+        await using Link? own = Shell is not null ? null : new Link(await NamespaceOption.ApplyAsync(
             context.ParseResult, ConnectionSettings.From(context.ParseResult, Environment.GetEnvironmentVariable),
             limit.Token));
-        try
-        {
-            string parent = Znodes.Resolve(Shell?.Folder() ?? "/", typed.Length == 0 ? "." : typed);
-            ZnodeChildren? children = await link.AskAsync(
-                (client, cancellation) => client.TryGetChildrenAsync(parent, cancellation), limit.Token);
-            string start = typed.Length == 0 && Shell is null ? "/" : typed;
-            return
-            [
-                .. (children?.Names ?? [])
-                    .Where(name => name.StartsWith(prefix, StringComparison.Ordinal) && name.All(IsHarmless))
-                    .Order(StringComparer.Ordinal)
-                    .Select(name => start + name),
-            ];
-        }
-        finally
-        {
-            if (Shell is null)
-            {
-                await link.DisposeAsync();
-            }
-        }
+        string parent = Znodes.Resolve(Shell?.Folder() ?? "/", typed.Length == 0 ? "." : typed);
+        ZnodeChildren? children = await (Shell?.Link ?? own!).AskAsync(
+            (client, cancellation) => client.TryGetChildrenAsync(parent, cancellation), limit.Token);
+        string start = typed.Length == 0 && Shell is null ? "/" : typed;
+        return
+        [
+            .. (children?.Names ?? [])
+                .Where(name => name.StartsWith(prefix, StringComparison.Ordinal) && name.All(IsHarmless))
+                .Order(StringComparer.Ordinal)
+                .Select(name => start + name),
+        ];
     }
 }

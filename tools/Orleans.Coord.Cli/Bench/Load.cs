@@ -78,12 +78,7 @@ internal sealed class Load(CommandContext context, LoadOptions options, string r
         {
             // Ctrl-C ends the load, not the clean-up.
             await context.Link.AskAsync(
-                async (client, limit) =>
-                {
-                    await client.DeleteRecursiveAsync(root, cancellationToken: limit);
-                    return true;
-                },
-                CancellationToken.None);
+                (client, limit) => client.DeleteRecursiveAsync(root, cancellationToken: limit), CancellationToken.None);
         }
         catch (Exception e) when (Failures.Explain(e) is { } why)
         {

@@ -97,24 +97,12 @@ internal sealed class AclSetCommand : CliCommand
     {
         string path = context.Path(_path);
         IReadOnlyList<Acl> acl = AclText.ParseAll(context.Get(_entries) ?? []);
-        List<string> paths = [path];
-        List<string> spared = [];
         ClusterData.WarnIfNamed(context, path);
-        if (context.Get(_recursive))
-        {
-            using ProgressLine reading = context.Progress("reading znodes");
-            paths = (await new TreeReader(context.Link, context.Cancellation)
-            {
-                SkipReserved = true,
-                Spared = spared,
-                Progress = reading,
-            }.ReadAsync(path)).ConvertAll(static node => node.Path);
-        }
-
-        ClusterData.NoteSpared(context, spared);
+        List<string> paths = context.Get(_recursive)
+            ? (await ClusterData.ListUnsparedAsync(context, path, "reading znodes")).ConvertAll(static one => one.Path)
+            : [path];
         int version = context.Get(_version) ?? CoordClient.AnyVersion;
-        using ProgressLine progress = context.Progress("setting lists");
-        progress.Total = paths.Count;
+        using ProgressLine progress = context.Progress("setting lists", paths.Count);
         int done = 0;
         // Children first, so that a parent's new list cannot shut the caller out half-way.
         foreach (string each in Enumerable.Reverse(paths))

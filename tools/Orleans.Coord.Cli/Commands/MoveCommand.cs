@@ -44,11 +44,7 @@ internal sealed class MoveCommand : CliCommand
         List<SequenceCounter> counters =
             await SequenceCounter.ReadAsync(context, from, read.Select(static pair => pair.Dumped));
         Check(from, to, read, counters);
-        await context.AskAsync(async (client, limit) =>
-        {
-            await Build(client, to, read, counters).CommitAsync(limit);
-            return true;
-        });
+        await context.AskAsync((client, limit) => Build(client, to, read, counters).CommitAsync(limit));
         context.Report(
             new JsonObject { ["path"] = to, ["moved"] = read.Count }, $"{Units.Count(read.Count, "znode")} moved");
 

@@ -76,27 +76,18 @@ internal sealed class RemoveCommand : CliCommand
     private async Task<long> DeleteTreeAsync(CommandContext context, string path)
     {
         List<TreeNode> doomed;
-        List<string> spared = [];
         try
         {
-            using ProgressLine counting = context.Progress("counting znodes");
-            doomed = await new TreeReader(context.Link, context.Cancellation)
-            {
-                SkipReserved = true,
-                Spared = spared,
-                Progress = counting,
-            }.ReadAsync(path);
+            doomed = await ClusterData.ListUnsparedAsync(context, path, "counting znodes");
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.BadArguments)
         {
             return await DeleteUnlistedAsync(context, path);
         }
 
-        ClusterData.NoteSpared(context, spared);
         doomed.RemoveAll(node => Stays(context, node.Path));
         Confirm(context, path, below: doomed.Count(node => node.Path != path));
-        using ProgressLine progress = context.Progress("deleting");
-        progress.Total = doomed.Count;
+        using ProgressLine progress = context.Progress("deleting", doomed.Count);
         long deleted = 0;
         bool isGone = false;
         doomed.Reverse();

@@ -69,6 +69,16 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
         }
     }
 
+    /// <summary>The same for a request without a result.</summary>
+    public Task AskAsync(Func<CoordClient, CancellationToken, Task> ask, CancellationToken cancellation) =>
+        AskAsync<bool>(
+            async (client, limit) =>
+            {
+                await ask(client, limit);
+                return true;
+            },
+            cancellation);
+
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {

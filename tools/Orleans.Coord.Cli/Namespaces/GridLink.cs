@@ -64,8 +64,8 @@ internal static class GridLink
             return true;
         }
 
-        string? health = await ServerStatus.TryAskHealthAsync(
-            link.Settings, new ServerAddress(server.Host, server.Port), cancellation);
+        string? health = await FourLetterWords.TryAskAsync(
+            link.Settings, new ServerAddress(server.Host, server.Port), HealthReport.Word, cancellation);
         return HealthReport.TryParse(health) is { HasOldReports: true };
     }
 

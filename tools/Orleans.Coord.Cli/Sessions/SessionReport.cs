@@ -171,5 +171,5 @@ internal static partial class SessionReader
 
     /// <summary>The answers of one server; null for words that it does not allow.</summary>
     internal sealed record Answers(
-        string Server, string? Connections, string? Dump, string? Watches, string? Problem);
+        string Server, string? Connections, string? Dump = null, string? Watches = null, string? Problem = null);
 }

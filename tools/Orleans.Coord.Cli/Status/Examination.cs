@@ -97,13 +97,7 @@ internal sealed class Examination(ConnectionSettings settings, bool mayWrite, Ca
             }
 
             long start = Stopwatch.GetTimestamp();
-            await link.AskAsync(
-                async (session, limit) =>
-                {
-                    await session.SyncAsync("/", limit);
-                    return true;
-                },
-                cancellation);
+            await link.AskAsync((session, limit) => session.SyncAsync("/", limit), cancellation);
             Volatile.Write(ref _hasQuorum, true);
             Good($"{server} starts sessions and reaches a quorum in {Units.Duration(Stopwatch.GetElapsedTime(start))}; "
                 + $"session time-out {Units.Duration(client.SessionTimeout)}");

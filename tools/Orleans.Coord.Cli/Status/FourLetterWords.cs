@@ -54,6 +54,21 @@ internal static class FourLetterWords
         }
     }
 
+    /// <summary>The same, but also null if the server does not answer.</summary>
+    public static async Task<string?> TryAskAsync(
+        ConnectionSettings settings, ServerAddress server, string word, CancellationToken cancellation)
+    {
+        try
+        {
+            return await AskAsync(settings, server, word, cancellation);
+        }
+        catch (IOException)
+        {
+            // A server that does not know the word may reset the connection.
+            return null;
+        }
+    }
+
     private static async Task ChooseAsync(Stream stream, string name, CancellationToken cancellation)
     {
         byte[] answer = new byte[NamespaceRequest.AnswerBytes];

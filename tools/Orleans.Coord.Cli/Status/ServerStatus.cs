@@ -97,7 +97,8 @@ internal sealed record ServerStatus(ServerAddress Server)
             ServerStatus status = Parse(server, srvr, mntr);
             if (status.MayJudgeItself)
             {
-                status = Parse(server, srvr, mntr, await TryAskHealthAsync(settings, server, cancellation));
+                string? health = await FourLetterWords.TryAskAsync(settings, server, HealthReport.Word, cancellation);
+                status = Parse(server, srvr, mntr, health);
             }
 
             return status with { RoundTrip = roundTrip, AskedAt = start };
@@ -141,21 +142,6 @@ internal sealed record ServerStatus(ServerAddress Server)
             Znodes = Number(facts, "Node count") ?? status.Figure("znode_count"),
             Received = Number(facts, "Received") ?? status.Figure("packets_received"),
         };
-    }
-
-    /// <summary>Asks a server for its own judgement of its health; null if it gives none.</summary>
-    public static async Task<string?> TryAskHealthAsync(
-        ConnectionSettings settings, ServerAddress server, CancellationToken cancellation)
-    {
-        try
-        {
-            return await FourLetterWords.AskAsync(settings, server, HealthReport.Word, cancellation);
-        }
-        catch (IOException)
-        {
-            // A server that does not know the word may reset the connection.
-            return null;
-        }
     }
 
     private Dictionary<string, double> Metrics()

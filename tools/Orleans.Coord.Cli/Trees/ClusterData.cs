@@ -23,6 +23,22 @@ internal static class ClusterData
         }
     }
 
+    /// <summary>The znodes that a command may change in a subtree, parents first. Says what it leaves out.</summary>
+    public static async Task<List<TreeNode>> ListUnsparedAsync(CommandContext context, string path, string work)
+    {
+        using ProgressLine progress = context.Progress(work);
+        var reader = new TreeReader(context.Link, context.Cancellation)
+        {
+            SkipReserved = true,
+            Spared = [],
+            Progress = progress,
+        };
+        List<TreeNode> nodes = await reader.ReadAsync(path);
+        progress.Dispose();
+        NoteSpared(context, reader.Spared);
+        return nodes;
+    }
+
     /// <summary>Says what a command has left out.</summary>
     public static void NoteSpared(CommandContext context, IReadOnlyCollection<string> spared)
     {

@@ -73,11 +73,8 @@ internal sealed class TreeWriter(Link link, string root, Existing existing, Canc
         SequenceCounter.Check(root, Counters);
         if (root != "/")
         {
-            await link.AskAsync(async (client, limit) =>
-            {
-                await client.EnsurePathAsync(Znodes.Parent(root), cancellationToken: limit);
-                return true;
-            }, cancellation);
+            await link.AskAsync(
+                (client, limit) => client.EnsurePathAsync(Znodes.Parent(root), cancellationToken: limit), cancellation);
         }
 
         try

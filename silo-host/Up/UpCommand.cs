@@ -147,26 +147,11 @@ internal static class UpCommand
         Program.SetDefault("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
     // Ports, addresses and data are each member's own. Everything else is passed on unchanged.
-    private static string[] ForEveryMember(ParseResult parsed)
-    {
-        List<string> options = [];
-        if (parsed.GetValue(Config) is { } config)
-        {
-            options.AddRange(["--config", config]);
-        }
-
-        if (parsed.GetValue(Key) is { } key)
-        {
-            options.AddRange(["--key", key]);
-        }
-
-        if (parsed.GetValue(Allow) is { } allowed)
-        {
-            options.AddRange(["--allow", allowed]);
-        }
-
-        return [.. options];
-    }
+    private static string[] ForEveryMember(ParseResult parsed) =>
+    [
+        .. new[] { Config, Key, Allow }.SelectMany(
+            option => parsed.GetValue(option) is { } value ? new[] { option.Name, value } : []),
+    ];
 
     // An unset variable in a script must not start a silo alone.
     private static string NotEmpty(Option option, string value) => string.IsNullOrWhiteSpace(value)

@@ -227,10 +227,3 @@ internal sealed class LockClassifier(
             : null;
     }
 }
-
-/// <summary>Helpers for <see cref="LockReport"/>.</summary>
-internal static class LockReports
-{
-    /// <summary>The holders, followed by the waiters.</summary>
-    public static IReadOnlyList<LockPerson> All(this LockReport report) => [.. report.Holders, .. report.Waiters];
-}

@@ -28,4 +28,7 @@ internal sealed record LockReport(
 {
     /// <summary>How many can hold it at once; null if that is one, or unknown.</summary>
     public int? Places { get; init; }
+
+    /// <summary>The holders, followed by the waiters.</summary>
+    public IReadOnlyList<LockPerson> All() => [.. Holders, .. Waiters];
 }

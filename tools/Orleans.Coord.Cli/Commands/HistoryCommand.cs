@@ -155,12 +155,8 @@ internal sealed class HistoryCommand : CliCommand
     {
         try
         {
-            await foreach (WatchEvent _ in client.ReadChangesAsync(
-                Still, since, WatchScope.Znode, context.Cancellation))
-            {
-                break;
-            }
-
+            await client.ReadChangesAsync(Still, since, WatchScope.Znode, context.Cancellation)
+                .AnyAsync(context.Cancellation);
             return true;
         }
         catch (HistoryLostException)

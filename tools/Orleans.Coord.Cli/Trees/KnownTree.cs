@@ -34,13 +34,8 @@ internal sealed class KnownTree
     }
 
     /// <summary>Stores a znode's new state, and describes the change.</summary>
-    public string Learn(string path, ZnodeData? node)
+    public string Learn(string path, ZnodeData node)
     {
-        if (node is null)
-        {
-            return Forget(path);
-        }
-
         string preview = DataText.Preview(node.Data, PreviewColumns);
         bool isKnown = _known.TryGetValue(path, out var before) && before.Czxid == node.Stat.Czxid;
         _known[path] = (node.Stat.Czxid, node.Stat.Mzxid, preview);

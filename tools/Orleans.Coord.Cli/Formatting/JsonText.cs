@@ -56,7 +56,7 @@ internal static partial class JsonText
     public static JsonArray ToJson(this IEnumerable<string> texts) => texts.ToJson(static text => text);
 
     /// <summary>Removes the properties that are null, except the named ones.</summary>
-    public static JsonObject WithoutNulls(this JsonObject json, params string[] except)
+    public static JsonObject WithoutNulls(this JsonObject json, params ReadOnlySpan<string> except)
     {
         for (int i = json.Count - 1; i >= 0; i--)
         {

@@ -15,14 +15,12 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
 {
     private readonly ApplyResult _result = new();
     private CoordStateMachine _machine = new();
-    private DateTimeOffset _lastTime;
-    private (long Zxid, DateTimeOffset Time)? _leftOut;
 
     /// <summary>The first write that was left out; null if there is none.</summary>
-    public (long Zxid, DateTimeOffset Time)? LeftOut => _leftOut;
+    public (long Zxid, DateTimeOffset Time)? LeftOut { get; private set; }
 
     /// <summary>The time of the last command in the state.</summary>
-    public DateTimeOffset LastTime => _lastTime;
+    public DateTimeOffset LastTime { get; private set; }
 
     /// <summary>How many digests were compared.</summary>
     public int Compared { get; private set; }
@@ -34,7 +32,7 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
     {
         await ReadSnapshotAsync(point, cancellationToken);
         long end = Math.Min(point.Zxid, line.Tip.Last);
-        while (_leftOut is null && _machine.LastApplied < end)
+        while (LeftOut is null && _machine.LastApplied < end)
         {
             long at = _machine.LastApplied;
             ArchiveFile piece = line.After(at) ?? throw new StartupException(
@@ -66,7 +64,7 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
                     continue;
                 }
 
-                _lastTime = snapshot.Time;
+                LastTime = snapshot.Time;
                 say($"read {snapshot.Name}, {_machine.ZnodeCount} znodes");
                 return;
             }
@@ -136,11 +134,11 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
         DateTimeOffset time = LogMark.TimeOf(command.Time);
         if (entry.Index.Value > point.Zxid || time > point.Time)
         {
-            _leftOut = (entry.Index.Value, time);
+            LeftOut = (entry.Index.Value, time);
             return true;
         }
 
-        _lastTime = time;
+        LastTime = time;
         return false;
     }
 

@@ -12,7 +12,12 @@ namespace Orleans.Coord.Migration.Import;
 /// moment, between that pass and the one before.
 /// </summary>
 /// <remarks>It uses passes instead of watches, because a change of an access control list fires no watch.</remarks>
-internal sealed class LiveZooKeeper : IDisposable
+/// <param name="connection">The server. This class closes the connection.</param>
+/// <param name="mirror">What is known about it.</param>
+/// <param name="top">Reads only what is at, above and below this path.</param>
+/// <param name="progress">Shown to the operator.</param>
+internal sealed class LiveZooKeeper(ZooKeeperConnection connection, LiveMirror mirror, string top, ProgressBar progress)
+    : IDisposable
 {
     /// <summary>What stands between a silo and the name of a namespace.</summary>
     public const string NamespaceMark = ";Namespace=";
@@ -29,10 +34,6 @@ internal sealed class LiveZooKeeper : IDisposable
     // An access control list is followed by a stat.
     private const int StatBytes = 68;
 
-    private readonly ZooKeeperConnection _connection;
-    private readonly LiveMirror _mirror;
-    private readonly string _top;
-    private readonly ProgressBar _progress;
     private readonly Queue<string> _waiting = new();
     private readonly Queue<(string Path, OpCode Op)> _sent = new();
     private readonly List<string> _batch = [];
@@ -40,19 +41,6 @@ internal sealed class LiveZooKeeper : IDisposable
     private readonly HashSet<string> _refused = [];
     private readonly List<string> _unreadable = [];
     private readonly Dictionary<string, (Stat Stat, byte[]? Data)> _halves = [];
-
-    /// <summary>Reads over a connection, which it closes.</summary>
-    /// <param name="connection">The server.</param>
-    /// <param name="mirror">What is known about it.</param>
-    /// <param name="top">Reads only what is at, above and below this path.</param>
-    /// <param name="progress">Shown to the operator.</param>
-    public LiveZooKeeper(ZooKeeperConnection connection, LiveMirror mirror, string top, ProgressBar progress)
-    {
-        _connection = connection;
-        _mirror = mirror;
-        _top = top;
-        _progress = progress;
-    }
 
     /// <summary>The credentials of <c>--auth</c>, or else of <c>COORD_AUTH</c>, which others cannot see.</summary>
     /// <param name="parsed">The command line.</param>
@@ -135,27 +123,27 @@ internal sealed class LiveZooKeeper : IDisposable
     /// <exception cref="IOException">The connection broke.</exception>
     public long Pass()
     {
-        long changes = _mirror.Changes;
+        long changes = mirror.Changes;
         _seen.Clear();
         _refused.Clear();
         _unreadable.Clear();
         _halves.Clear();
-        _mirror.PassBegins(ZxidNow());
+        mirror.PassBegins(ZxidNow());
         Walk();
         RemoveVanished();
-        _mirror.PassEnds(_connection.LastZxid);
-        return _mirror.Changes - changes;
+        mirror.PassEnds(connection.LastZxid);
+        return mirror.Changes - changes;
     }
 
     /// <summary>Ends the session.</summary>
-    public void Dispose() => _connection.Dispose();
+    public void Dispose() => connection.Dispose();
 
     // Nothing acknowledged before this question has a higher zxid, on any server.
     private long ZxidNow()
     {
-        CoordErrorCode code = _connection.Call(OpCode.Sync, static body => body.WriteString("/"), out _);
+        CoordErrorCode code = connection.Call(OpCode.Sync, static body => body.WriteString("/"), out _);
         return code == CoordErrorCode.Ok
-            ? _connection.LastZxid
+            ? connection.LastZxid
             : throw new StartupException($"ZooKeeper answers {code} to a sync.");
     }
 
@@ -175,7 +163,7 @@ internal sealed class LiveZooKeeper : IDisposable
                 _batch.Clear();
             }
 
-            CoordErrorCode code = _connection.Receive(out byte[] body);
+            CoordErrorCode code = connection.Receive(out byte[] body);
             if (_sent.Peek().Op == OpCode.MultiRead)
             {
                 TakeBatch(code, body);
@@ -208,7 +196,7 @@ internal sealed class LiveZooKeeper : IDisposable
 
     private void AskFor(string path)
     {
-        if (!_mirror.IsKnown(path, out Stat before))
+        if (!mirror.IsKnown(path, out Stat before))
         {
             Ask(path, OpCode.GetData);
             Ask(path, OpCode.GetAcl);
@@ -229,7 +217,7 @@ internal sealed class LiveZooKeeper : IDisposable
         _batch.Add(path);
         if (_batch.Count == BatchZnodes)
         {
-            _connection.Send(OpCode.MultiRead, body => WriteBatch(body, _batch));
+            connection.Send(OpCode.MultiRead, body => WriteBatch(body, _batch));
             _batch.ForEach(leaf => _sent.Enqueue((leaf, OpCode.MultiRead)));
             _batch.Clear();
         }
@@ -281,7 +269,7 @@ internal sealed class LiveZooKeeper : IDisposable
 
     private void Ask(string path, OpCode op)
     {
-        _connection.Send(op, body =>
+        connection.Send(op, body =>
         {
             if (op == OpCode.GetAcl)
             {
@@ -346,7 +334,7 @@ internal sealed class LiveZooKeeper : IDisposable
     private void TakeStat(string path, Stat stat)
     {
         _seen.Add(path);
-        if (!_mirror.IsKnown(path, out Stat before) || !LiveMirror.IsSame(before, stat))
+        if (!mirror.IsKnown(path, out Stat before) || !LiveMirror.IsSame(before, stat))
         {
             Ask(path, OpCode.GetData);
             Ask(path, OpCode.GetAcl);
@@ -382,10 +370,10 @@ internal sealed class LiveZooKeeper : IDisposable
             TakeStat(path, stat with { NumChildren = 0 });
         }
 
-        _progress.Show(_seen.Count, _seen.Count, _mirror.Expected);
+        progress.Show(_seen.Count, _seen.Count, mirror.Expected);
     }
 
-    private bool IsWanted(string path) => _top == "/" || IsWithin(path, _top) || IsWithin(_top, path);
+    private bool IsWanted(string path) => top == "/" || IsWithin(path, top) || IsWithin(top, path);
 
     private static bool IsWithin(string path, string top) => path.StartsWith(top, StringComparison.Ordinal)
         && (path.Length == top.Length || path[top.Length] == '/');
@@ -410,8 +398,8 @@ internal sealed class LiveZooKeeper : IDisposable
         _seen.Add(path);
         if (IsEphemeral(stat))
         {
-            _mirror.Put(path, stat, null, null, isWhole: true);
-            _mirror.HasHidden = true;
+            mirror.Put(path, stat, null, null, isWhole: true);
+            mirror.HasHidden = true;
         }
         else
         {
@@ -462,7 +450,7 @@ internal sealed class LiveZooKeeper : IDisposable
             acl = null;
         }
 
-        if (!_mirror.Put(path, half.Stat, half.Data, acl, isOne))
+        if (!mirror.Put(path, half.Stat, half.Data, acl, isOne))
         {
             throw new StartupException($"Znode {path} cannot be imported: its path or its access control list is not "
                 + "valid.");
@@ -472,9 +460,9 @@ internal sealed class LiveZooKeeper : IDisposable
     private void RemoveVanished()
     {
         // Children before their parents.
-        foreach (string path in _mirror.Paths.Where(path => !_seen.Contains(path)).OrderByDescending(p => p.Length))
+        foreach (string path in mirror.Paths.Where(path => !_seen.Contains(path)).OrderByDescending(p => p.Length))
         {
-            _mirror.Remove(path);
+            mirror.Remove(path);
         }
     }
 }

@@ -66,22 +66,14 @@ internal static class ExportCommand
             FromData, FromSnapshot, ToData, From, To, Subtree, Overwrite, Auth, NamespaceOption.Option,
             GlobalOptions.Tls,
         };
-        command.SetAction(parsed => Run(parsed));
+        command.SetAction(parsed => Refusals.Guard(() => Run(parsed)));
         return command;
     }
 
     private static int Run(ParseResult parsed)
     {
-        try
-        {
-            Console.WriteLine(Export(parsed));
-            return 0;
-        }
-        catch (Exception e) when (e is StartupException or IOException or UnauthorizedAccessException)
-        {
-            Console.Error.WriteLine("coord: " + e.Message);
-            return 1;
-        }
+        Console.WriteLine(Export(parsed));
+        return 0;
     }
 
     private static string Export(ParseResult parsed)

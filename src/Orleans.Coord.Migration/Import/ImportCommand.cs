@@ -83,32 +83,24 @@ internal static class ImportCommand
             IgnoreDigest, ToAuth, NamespaceRestore.Yes,
         };
         IntoNamespace.AddOptions(command);
-        command.SetAction(parsed => Run(parsed));
+        command.SetAction(parsed => Refusals.Guard(() => Run(parsed)));
         return command;
     }
 
     private static int Run(ParseResult parsed)
     {
-        try
+        if (IntoNamespace.NameOf(parsed) is null)
         {
-            if (IntoNamespace.NameOf(parsed) is null)
-            {
-                Import(parsed);
-            }
-            else
-            {
-                // An action without a token leaves Ctrl-C to end the process, which a long read needs.
-                IntoNamespace.RunAsync(parsed, parsed.GetValue(ToAuth) ?? [], ImportAsync, CancellationToken.None)
-                    .GetAwaiter().GetResult();
-            }
+            Import(parsed);
+        }
+        else
+        {
+            // An action without a token leaves Ctrl-C to end the process, which a long read needs.
+            IntoNamespace.RunAsync(parsed, parsed.GetValue(ToAuth) ?? [], ImportAsync, CancellationToken.None)
+                .GetAwaiter().GetResult();
+        }
 
-            return 0;
-        }
-        catch (Exception e) when (e is StartupException or IOException or UnauthorizedAccessException)
-        {
-            Console.Error.WriteLine("coord: " + e.Message);
-            return 1;
-        }
+        return 0;
     }
 
     private static void Import(ParseResult parsed)

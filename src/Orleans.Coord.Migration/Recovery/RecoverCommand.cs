@@ -61,22 +61,8 @@ internal static class RecoverCommand
             ForceNewGroup, AcceptRollback, KeepThisCopy, Data, To, AcceptTailLoss, Yes, GlobalOptions.Auth,
         };
         IntoNamespace.AddOptions(command);
-        command.SetAction(parsed => Run(parsed));
+        command.SetAction(parsed => Refusals.Guard(() => Recover(parsed)));
         return command;
-    }
-
-    private static int Run(ParseResult parsed)
-    {
-        try
-        {
-            return Recover(parsed);
-        }
-        catch (Exception e) when (e is StartupException or Replication.StorageException or IOException
-            or UnauthorizedAccessException)
-        {
-            Console.Error.WriteLine("coord: " + e.Message);
-            return 1;
-        }
     }
 
     private static int Recover(ParseResult parsed)

@@ -7,7 +7,7 @@ namespace Orleans.Coord.Migration.Import;
 /// Reads the output of snappy-java's <c>SnappyOutputStream</c>: a header, then compressed blocks, each after its
 /// length. A stream that was appended to has another header in the middle.
 /// </summary>
-internal sealed class SnappyStream(Stream stream) : ForwardStream
+internal sealed class SnappyStream(Stream stream) : Stream
 {
     private const int HeaderBytes = 16;
     private const int Compatible = 1;
@@ -24,6 +24,20 @@ internal sealed class SnappyStream(Stream stream) : ForwardStream
     private int _blockEnd;
     private bool _hasBegun;
 
+    public override bool CanRead => true;
+
+    public override bool CanSeek => false;
+
+    public override bool CanWrite => false;
+
+    public override long Length => throw new NotSupportedException();
+
+    public override long Position
+    {
+        get => throw new NotSupportedException();
+        set => throw new NotSupportedException();
+    }
+
     public override int Read(byte[] buffer, int offset, int count)
     {
         while (_position == _blockEnd)
@@ -39,6 +53,16 @@ internal sealed class SnappyStream(Stream stream) : ForwardStream
         _position += part;
         return part;
     }
+
+    public override void Flush()
+    {
+    }
+
+    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
+
+    public override void SetLength(long value) => throw new NotSupportedException();
+
+    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
 
@@ -6,6 +7,8 @@ namespace Orleans.Coord.Cli.Tests;
 /// <summary>Runs command lines without a terminal and keeps what they print.</summary>
 internal sealed class CommandLineProbe
 {
+    private static readonly ConcurrentBag<Socket> _bound = [];
+
     public StringWriter Out { get; } = new();
 
     public StringWriter Error { get; } = new();
@@ -17,11 +20,11 @@ internal sealed class CommandLineProbe
     /// <summary>An address where nobody listens.</summary>
     public static string DeadServer()
     {
-        var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        int port = ((IPEndPoint)listener.LocalEndpoint).Port;
-        listener.Stop();
-        return $"127.0.0.1:{port}";
+        // The port stays bound, or the server of a test that runs at the same time could get it.
+        var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        _bound.Add(socket);
+        socket.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        return socket.LocalEndPoint!.ToString()!;
     }
 
     public Task<int> RunAsync(params string[] arguments) => new CommandRunner(

@@ -2,6 +2,7 @@
 """The image, and Helm's and Kustomize's manifests: before a real API server, then on a cluster of three nodes."""
 
 import contextlib
+import json
 import os
 import subprocess
 import sys
@@ -256,10 +257,11 @@ def test_kustomize(made):
     made.fresh_disks()
     with tempfile.TemporaryDirectory() as folder:
         base = os.path.relpath(servers.REPOSITORY / "deploy/kubernetes/cluster", os.path.realpath(folder))
+        patch = json.dumps([{"op": "add", "path": "/spec/template/spec/containers/0/env/-",
+                             "value": {"name": "Coord__TemporaryData", "value": "true"}}])
         (Path(folder) / "kustomization.yaml").write_text(
             f"resources: [{base}]\nimages: [{{name: coord, newName: docker.io/library/coord, newTag: first}}]\n"
-            "patches: [{target: {kind: StatefulSet}, patch: '[{op: add, path: /spec/template/spec/containers/0/env/-, "
-            "value: {name: Coord__TemporaryData, value: \"true\"}}]'}]\n")
+            f"patches: [{{target: {{kind: StatefulSet}}, patch: '{patch}'}}]\n")
         made.kubectl("apply", "--kustomize", folder)
         rolled_out(made)
         made.kubectl("delete", "--kustomize", folder)

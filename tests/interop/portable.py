@@ -73,9 +73,10 @@ class Windows:
         """Runs a silo, and kills it when the block ends."""
         log = self.folder / "log"
         with open(log, "wb") as output:
-            process = subprocess.Popen([*self.program, "up", "--port", str(self.port), "--data", "data"],
-                                       stdin=subprocess.DEVNULL, stdout=output, stderr=output, cwd=self.folder,
-                                       env=self.environment)
+            # The default host has a key, and Wine cannot import the elliptic-curve key that follows from it.
+            process = subprocess.Popen(
+                [*self.program, "up", "--host", "standalone", "--port", str(self.port), "--data", "data"],
+                stdin=subprocess.DEVNULL, stdout=output, stderr=output, cwd=self.folder, env=self.environment)
 
         def ready():
             said = log.read_text(errors="replace")

@@ -397,9 +397,8 @@ public sealed class CoordQueue : ICoordQueue
                     CoordErrorCode.NotEmpty, entry, $"{entry} has children, so nobody could complete it. Delete them");
             }
 
-            // The entry was claimed at some time, probably since the caller's lists. A refused claim would cost a write.
-            if (reserved is null && read.Stat.Version > 0
-                && await client.ExistsAsync(claim, CancellationToken.None).ConfigureAwait(false) is not null)
+            // The entry was claimed before, probably since the caller's lists. A refused claim would cost a write.
+            if (reserved is null && read.Stat.Version > 0 && await ExistsAsync(client, claim).ConfigureAwait(false))
             {
                 return null;
             }
@@ -437,6 +436,18 @@ public sealed class CoordQueue : ICoordQueue
         }
 
         return null;
+    }
+
+    private static async Task<bool> ExistsAsync(ICoordClient client, string claim)
+    {
+        try
+        {
+            return await client.ReadAsync(claim, CancellationToken.None).ConfigureAwait(false) is not null;
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+        {
+            return true;
+        }
     }
 
     private async Task<ClaimedItem?> OfferAsync(ICoordClient client, CreatedZnode claim, string entry, ZnodeData read)

@@ -80,7 +80,7 @@ public sealed class StoreClusterTests
     }
 }
 
-/// <summary>Every kind of caller reaches the owner through a silo that is not the owner.</summary>
+/// <summary>Every kind of caller reaches the owner, also through a silo that is not the owner.</summary>
 public sealed class StoreCallerTests
 {
     [Fact]
@@ -119,6 +119,33 @@ public sealed class StoreCallerTests
 
         await using CoordClient outside = (await cluster.ConnectClientAsync()).NewCoordClient(options);
         Assert.Equal(socket.SessionId, (await outside.ExistsAsync("/mine"))!.Value.EphemeralOwner);
+    }
+
+    [Fact]
+    public async Task A_client_of_the_owners_port_gets_no_grace_and_keeps_its_session_at_the_next_owner()
+    {
+        await using var cluster = new StoreCluster(new SharedStore());
+        cluster.Coord = static coord => coord.ClientPort = 0;
+        InProcessSiloHandle first = await cluster.StartAsync();
+        await cluster.OwnerAsync();
+        InProcessSiloHandle second = await cluster.StartAsync();
+        using var log = new CollectedLog();
+        var options = new CoordClientOptions
+        {
+            ConnectionString = $"{await ServingAsync(first)}",
+            DisconnectGrace = TimeSpan.FromSeconds(1),
+            LoggerFactory = log,
+        };
+        Patient(options);
+        await using CoordClient socket = await CoordClient.ConnectAsync(options);
+        await socket.CreateAsync("/mine", mode: CreateMode.Ephemeral);
+        Assert.Contains(
+            log.Entries, static one => one.Text.StartsWith("DisconnectGrace has no effect", StringComparison.Ordinal));
+
+        IPEndPoint next = (await ServingAsync(second))!;
+        await cluster.StopAsync(first);
+        socket.UpdateServers($"{next}");
+        Assert.Equal(socket.SessionId, (await socket.SetAsync("/mine", new byte[] { 1 })).EphemeralOwner);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.Time.Testing;
 using Orleans.Coord.DistributedLock;
 using Orleans.Coord.RateLimiting;
@@ -8,6 +9,9 @@ namespace Orleans.Coord.Server.Tests;
 public sealed class RecipeTimeTests : WithOneServer
 {
     private static readonly TimeSpan Moment = TimeSpan.FromMilliseconds(1);
+
+    // A handle of DistributedLock is released when the garbage collector finds it.
+    private readonly ConcurrentQueue<object?> _handles = new();
 
     [Fact]
     public async Task Calls_that_wait_for_nobody_fail_within_the_operation_timeout()
@@ -119,7 +123,7 @@ public sealed class RecipeTimeTests : WithOneServer
         Assert.Equal(0, limiter.GetStatistics().TotalFailedLeases);
     }
 
-    private static Task<bool>[] Attempts(CoordDataSource source, TimeSpan timeout) =>
+    private Task<bool>[] Attempts(CoordDataSource source, TimeSpan timeout) =>
     [
         source.CreateReentrantLock("/again").TryRunAsync(static (_, _) => Task.CompletedTask, timeout),
         IsGrantedAsync(source.CreateReadWriteLock("/read").TryAcquireReadAsync(timeout)),
@@ -134,6 +138,11 @@ public sealed class RecipeTimeTests : WithOneServer
             new CoordDistributedSynchronizationProvider(source).CreateLock("a").TryAcquireAsync(timeout).AsTask()),
     ];
 
-    private static async Task<bool> IsGrantedAsync<T>(Task<T?> attempt)
-        where T : class => await attempt is not null;
+    private async Task<bool> IsGrantedAsync<T>(Task<T?> attempt)
+        where T : class
+    {
+        T? handle = await attempt;
+        _handles.Enqueue(handle);
+        return handle is not null;
+    }
 }

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Numerics;
 using System.Text;
-using static Orleans.Coord.Server.WaysToRun;
+using static Orleans.Coord.Runtime.WaysToRun;
 
 namespace Orleans.Coord.SiloHost;
 

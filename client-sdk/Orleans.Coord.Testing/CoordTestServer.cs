@@ -172,7 +172,7 @@ public sealed class CoordTestServer : IAsyncDisposable
     // Waits until everything that was proposed before is applied.
     private async Task SettleAsync()
     {
-        Server.Silo.ReplicaHost replica = Running.Silo.Replica;
+        Runtime.Silo.ReplicaHost replica = Running.Silo.Replica;
         long last = await replica.AskAsync(static r => r.Raft.Log.LastIndex.Value).ConfigureAwait(false);
         while (await replica.AskAsync(static r => r.Machine.LastApplied).ConfigureAwait(false) < last)
         {

@@ -3,10 +3,10 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Grains;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server;
 using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Hosting;
 

@@ -1,9 +1,9 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Runtime.Figures;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Figures;
-using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server;
 

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Orleans.Coord.Gateway;
-using Orleans.Coord.Server.Admin;
+using Orleans.Coord.Runtime.Admin;
 using Orleans.Coord.Server.Composition;
 
 namespace Microsoft.Extensions.DependencyInjection;

@@ -1,5 +1,5 @@
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server;
 

@@ -3,7 +3,7 @@ namespace Orleans.Coord.Architecture.Tests;
 /// <summary>The checkout that the tests were built from.</summary>
 internal static class Repository
 {
-    public static string Root { get; } = Find();
+    public static string Root => Checkout.Root;
 
     /// <summary>The hand-written C# files, as paths relative to the root.</summary>
     public static IEnumerable<string> Sources() =>
@@ -11,15 +11,4 @@ internal static class Repository
             .Select(f => Path.GetRelativePath(Root, f))
             .Where(f => !f.Split(Path.DirectorySeparatorChar).Any(part => part is "bin" or "obj" or "artifacts"))
             .Where(f => !f.EndsWith(".g.cs", StringComparison.Ordinal));
-
-    private static string Find()
-    {
-        DirectoryInfo? folder = new(AppContext.BaseDirectory);
-        while (folder is not null && !File.Exists(Path.Combine(folder.FullName, "Orleans.Coord.sln")))
-        {
-            folder = folder.Parent;
-        }
-
-        return folder?.FullName ?? throw new InvalidOperationException("No Orleans.Coord.sln above the test's folder.");
-    }
 }

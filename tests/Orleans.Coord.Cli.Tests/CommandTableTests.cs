@@ -29,7 +29,7 @@ public sealed class CommandTableTests
     [Fact]
     public void The_repositorys_own_help_names_every_command()
     {
-        string help = File.ReadAllText(Path.Combine(Root(), "coord"));
+        string help = File.ReadAllText(Path.Combine(Checkout.Root, "coord"));
 
         Assert.All(CommandTable.All, command => Assert.Matches($@"(?m)^  .*\b{Regex.Escape(command.Name)}\b", help));
     }
@@ -37,20 +37,9 @@ public sealed class CommandTableTests
     [Fact]
     public void The_manual_has_a_section_for_every_command()
     {
-        string manual = File.ReadAllText(Path.Combine(Root(), "docs", "CLI.md"));
+        string manual = File.ReadAllText(Path.Combine(Checkout.Root, "docs", "CLI.md"));
 
         Assert.All(CommandTable.All, command => Assert.Contains($"`{command.Name}`", manual, StringComparison.Ordinal));
         Assert.All(GlobalOptions.All, option => Assert.Contains($"`{option.Name}", manual, StringComparison.Ordinal));
-    }
-
-    private static string Root()
-    {
-        DirectoryInfo? folder = new(AppContext.BaseDirectory);
-        while (folder is not null && !File.Exists(Path.Combine(folder.FullName, "Orleans.Coord.sln")))
-        {
-            folder = folder.Parent;
-        }
-
-        return folder!.FullName;
     }
 }

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using Microsoft.Extensions.Logging.Abstractions;
-using Orleans.Coord.Server.Requests;
+using Orleans.Coord.Runtime.Requests;
 
 namespace Orleans.Coord.Server.Tests;
 

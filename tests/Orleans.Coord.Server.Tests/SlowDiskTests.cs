@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Tests;

@@ -4,7 +4,7 @@ using System.Text;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Migration.Backup;
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Backup;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.SiloHost.Tests;

@@ -1,6 +1,6 @@
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Migration.Backup;
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Backup;
 
 namespace Orleans.Coord.SiloHost.Tests;
 

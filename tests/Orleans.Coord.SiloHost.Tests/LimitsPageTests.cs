@@ -99,7 +99,7 @@ public sealed partial class LimitsPageTests
         [LimitTopic.Disk] = ("Disk and memory", "Room for the log, the snapshots and the tree."),
     };
 
-    private static string PageFile => Path.Combine(SettingsTests.Root(), "docs", "LIMITS.md");
+    private static string PageFile => Path.Combine(Checkout.Root, "docs", "LIMITS.md");
 
     [Fact]
     public void The_page_says_what_the_code_says()
@@ -136,7 +136,8 @@ public sealed partial class LimitsPageTests
         }
 
         page.Append(_namespaces);
-        CoordSettings[] silos = [.. ((int[])[512, 2048, 8192]).Select(size => MemoryDefaultsTests.With(size * 3 / 4))];
+        CoordSettings[] silos = [.. ((long[])[512, 2048, 8192]).Select(static size => SettingsLoader.Bind(
+            [KeyValuePair.Create("MemoryBytes", (string?)$"{(size * 3 / 4) << 20}")]))];
         AppendSmall(page, silos);
         AppendMemory(page, silos);
         return page.ToString();

@@ -39,7 +39,7 @@ public sealed class MessagesPageTests
             page.Append($"| {message.EventId} | {message.Level} | {message.Message} |\n");
         }
 
-        string path = Path.Combine(Repository(), "docs", "MESSAGES.md");
+        string path = Path.Combine(Checkout.Root, "docs", "MESSAGES.md");
         if (Environment.GetEnvironmentVariable("COORD_UPDATE_MESSAGES") == "1")
         {
             File.WriteAllText(path, page.ToString());
@@ -73,7 +73,7 @@ public sealed class MessagesPageTests
     public void Nobody_is_told_to_empty_a_members_directory_under_its_old_id()
     {
         IEnumerable<string> sources = new[] { "src", "silo-host" }.SelectMany(folder => Directory.EnumerateFiles(
-            Path.Combine(Repository(), folder), "*.cs", SearchOption.AllDirectories));
+            Path.Combine(Checkout.Root, folder), "*.cs", SearchOption.AllDirectories));
         Assert.All(sources, file => Assert.DoesNotContain(
             "join anew with an empty", File.ReadAllText(file), StringComparison.OrdinalIgnoreCase));
         Assert.All(sources, file => Assert.DoesNotContain(
@@ -92,15 +92,4 @@ public sealed class MessagesPageTests
             .Select(method => method.GetCustomAttribute<LoggerMessageAttribute>())
             .OfType<LoggerMessageAttribute>()
             .OrderBy(message => message.EventId);
-
-    private static string Repository()
-    {
-        string? folder = AppContext.BaseDirectory;
-        while (!File.Exists(Path.Combine(folder!, "Orleans.Coord.sln")))
-        {
-            folder = Path.GetDirectoryName(folder);
-        }
-
-        return folder!;
-    }
 }

@@ -11,7 +11,7 @@ public sealed class ZooKeeperNamesTests
     [Fact]
     public void Each_of_ZooKeepers_metrics_is_there_or_explained()
     {
-        string root = SettingsTests.Root();
+        string root = Checkout.Root;
         string[] names = File.ReadAllLines(
             Path.Combine(root, "tests", "Orleans.Coord.SiloHost.Tests", "zookeeper-3.9-metrics.txt"));
         string page = File.ReadAllText(Path.Combine(root, "docs", "MONITORING.md"));

@@ -1,7 +1,7 @@
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Migration.Export;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Backup;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Migration.Backup;

@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using Orleans.Coord.Cli;
 using Orleans.Coord.Migration.Import;
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Backup;
 using Orleans.Coord.Tree;
 using Command = System.CommandLine.Command;
 

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Backup;
 
 namespace Orleans.Coord.Migration.Backup;
 

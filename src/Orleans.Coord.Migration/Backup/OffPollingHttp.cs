@@ -2,7 +2,7 @@ using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Amazon.Runtime;
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Backup;
 
 namespace Orleans.Coord.Migration.Backup;
 

@@ -5,7 +5,7 @@ using Amazon.Runtime;
 using Amazon.Runtime.CredentialManagement;
 using Amazon.S3;
 using Amazon.S3.Model;
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Backup;
 
 namespace Orleans.Coord.Migration.Backup;
 

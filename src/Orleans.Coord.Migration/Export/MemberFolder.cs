@@ -1,5 +1,5 @@
 using System.Globalization;
-using Orleans.Coord.Server.Grid;
+using Orleans.Coord.Runtime.Grid;
 
 namespace Orleans.Coord.Migration.Export;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Migration.Export;
-using Orleans.Coord.Server.Grid;
+using Orleans.Coord.Runtime.Grid;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 

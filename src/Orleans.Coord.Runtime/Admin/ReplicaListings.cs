@@ -1,10 +1,10 @@
 using System.Text;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server.Admin;
+namespace Orleans.Coord.Runtime.Admin;
 
 /// <summary>
 /// Lists the sessions and the watches for operators. There may be a million of them, so a list takes many turns. It may

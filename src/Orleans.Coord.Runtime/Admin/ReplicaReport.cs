@@ -3,12 +3,12 @@ using System.Globalization;
 using System.Text;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Figures;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Figures;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Admin;
+namespace Orleans.Coord.Runtime.Admin;
 
 /// <summary>
 /// Answers what the four-letter words and the admin server ask about the replica. It reads the replica in one of its

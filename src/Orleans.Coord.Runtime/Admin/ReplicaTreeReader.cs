@@ -1,10 +1,10 @@
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server.Admin;
+namespace Orleans.Coord.Runtime.Admin;
 
 /// <summary>Reads znodes in one of the replica's turns, for a caller without a session.</summary>
 internal sealed class ReplicaTreeReader(ReplicaPump pump) : ITreeReader

@@ -1,7 +1,7 @@
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tcp;
 
-namespace Orleans.Coord.Server.Admin;
+namespace Orleans.Coord.Runtime.Admin;
 
 /// <summary>What a report needs to know about a silo besides its replica.</summary>
 internal sealed record SiloSurroundings

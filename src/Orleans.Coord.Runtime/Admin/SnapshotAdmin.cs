@@ -2,11 +2,11 @@ using System.Diagnostics;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Admin;
+namespace Orleans.Coord.Runtime.Admin;
 
 /// <summary>Takes snapshots for the admin server, and restores them through the log.</summary>
 internal sealed class SnapshotAdmin(

@@ -1,6 +1,6 @@
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Admin;
+namespace Orleans.Coord.Runtime.Admin;
 
 /// <summary>Stores a snapshot that an operator sends, so that nothing else has to wait for a slow client.</summary>
 /// <param name="disk">The disk of the file.</param>

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Orleans.Coord.Server.Backup;
+namespace Orleans.Coord.Runtime.Backup;
 
 /// <summary>
 /// A file of an archive: a snapshot or a piece of the log. Its name says everything about it, so an archive needs no

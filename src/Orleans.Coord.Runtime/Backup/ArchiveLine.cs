@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server.Backup;
+namespace Orleans.Coord.Runtime.Backup;
 
 /// <summary>
 /// All files of one line of an archive: the unbroken history of one group, as far as the archive has it.

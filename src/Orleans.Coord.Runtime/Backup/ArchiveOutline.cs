@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server.Backup;
+namespace Orleans.Coord.Runtime.Backup;
 
 /// <summary>
 /// The few files that a member must know to continue an archive. Busy clients cause millions of pieces, and their names

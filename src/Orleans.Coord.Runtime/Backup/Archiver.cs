@@ -3,9 +3,9 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 
-namespace Orleans.Coord.Server.Backup;
+namespace Orleans.Coord.Runtime.Backup;
 
 /// <summary>
 /// Writes what the group has decided to an archive, on schedule: snapshots, and all entries between them. Each member

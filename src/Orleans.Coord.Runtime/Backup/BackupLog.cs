@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Orleans.Coord.Server.Backup;
+namespace Orleans.Coord.Runtime.Backup;
 
 /// <summary>The log messages of scheduled backups. The event ids never change, so alarms may rely on them.</summary>
 internal static partial class BackupLog

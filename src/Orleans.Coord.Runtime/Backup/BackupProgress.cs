@@ -1,7 +1,7 @@
 using Orleans.Coord.Gateway;
 using static Orleans.Coord.Gateway.FigureKind;
 
-namespace Orleans.Coord.Server.Backup;
+namespace Orleans.Coord.Runtime.Backup;
 
 /// <summary>The progress of the backups, for figures. Only the archiver writes it. Any thread may read it.</summary>
 internal sealed class BackupProgress

@@ -1,6 +1,6 @@
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Backup;
+namespace Orleans.Coord.Runtime.Backup;
 
 /// <summary>Backups in a folder, which may be on another machine and mounted here.</summary>
 internal sealed class FolderStore(string folder) : IBackupStore

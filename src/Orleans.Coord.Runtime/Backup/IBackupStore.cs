@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server.Backup;
+namespace Orleans.Coord.Runtime.Backup;
 
 /// <summary>Where backups are kept: a folder, or a bucket. Names are paths with slashes.</summary>
 internal interface IBackupStore : IDisposable

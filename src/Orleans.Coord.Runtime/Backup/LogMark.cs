@@ -3,7 +3,7 @@ using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server.Backup;
+namespace Orleans.Coord.Runtime.Backup;
 
 /// <summary>
 /// The hash of the newest command up to an entry. It shows whether two logs belong to the same group: a command

@@ -3,7 +3,7 @@ using System.IO.Compression;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
 
-namespace Orleans.Coord.Server.Backup;
+namespace Orleans.Coord.Runtime.Backup;
 
 /// <summary>
 /// A piece of the log as a file. It contains entries, and digests of the state after some of them, which a restore

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>
 /// Measures how long entries take from the log to their commit, and for how long nothing has been committed while

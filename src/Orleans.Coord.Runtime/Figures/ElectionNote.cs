@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using Orleans.Coord.Gateway;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>
 /// The form in which members send each other measured elections: seven numbers of eight bytes for each.

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>
 /// Measures the elections of this member's group. A stopwatch runs from the old leader's last message; nothing is

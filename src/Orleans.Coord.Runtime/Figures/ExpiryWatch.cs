@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>
 /// Counts sessions that expire while this member serves. It logs one line for many of them, because there may be

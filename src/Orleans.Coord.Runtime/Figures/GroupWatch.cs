@@ -2,10 +2,10 @@ using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>
 /// Looks at the replica after each of its turns. Counts changes and logs them for the operator: who leads, and who is a

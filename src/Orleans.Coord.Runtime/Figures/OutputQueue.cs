@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>
 /// Writes lines in order on another thread. So an output that hangs or fails costs lines, and stops nothing else.

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>
 /// Checks once a second for problems that cause no event of their own: a slow disk, a certificate that expires soon, a

@@ -3,13 +3,13 @@ using System.Text;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Admin;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Admin;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
 using static Orleans.Coord.Gateway.FigureKind;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>The figures of a replica and its group, with or without a leader. Read in one of its turns.</summary>
 internal static class ReplicaFigures

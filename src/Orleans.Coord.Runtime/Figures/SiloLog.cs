@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>
 /// Log messages of the replica's host for the operator. The event ids never change, so alarms may rely on them.

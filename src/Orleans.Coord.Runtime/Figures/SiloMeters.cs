@@ -3,7 +3,7 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>How long a replica's work takes.</summary>
 internal sealed class SiloMeters : IApplyMeter, ISyncMeter

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>Counts this member's snapshots, and logs them for the operator. Only the replica's turns use it.</summary>
 /// <param name="logger">Receives a line for each snapshot.</param>

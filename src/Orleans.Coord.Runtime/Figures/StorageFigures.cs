@@ -1,9 +1,9 @@
 using Orleans.Coord.Gateway;
-using Orleans.Coord.Server.Admin;
+using Orleans.Coord.Runtime.Admin;
 using Orleans.Coord.Wal;
 using static Orleans.Coord.Gateway.FigureKind;
 
-namespace Orleans.Coord.Server.Figures;
+namespace Orleans.Coord.Runtime.Figures;
 
 /// <summary>
 /// The figures of disk, database, snapshots and certificates. It reads files, so the replica's turns must not use it.

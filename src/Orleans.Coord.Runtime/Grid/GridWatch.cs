@@ -2,9 +2,9 @@ using System.Globalization;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 
-namespace Orleans.Coord.Server.Grid;
+namespace Orleans.Coord.Runtime.Grid;
 
 /// <summary>
 /// Measures the whole grid for a silo's health and readiness, from its copy of the catalog and the reports. It lives as

@@ -1,7 +1,7 @@
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication.Grid;
 
-namespace Orleans.Coord.Server.Grid;
+namespace Orleans.Coord.Runtime.Grid;
 
 /// <summary>A silo's members of namespaces, for its admin port and its readiness.</summary>
 internal interface IOwnMembers : INamespaceAdmin

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace Orleans.Coord.Server.Grid;
+namespace Orleans.Coord.Runtime.Grid;
 
 /// <summary>The data directories of a silo's members of namespaces.</summary>
 internal static class MemberFolders

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server.Grid;
+namespace Orleans.Coord.Runtime.Grid;
 
 /// <summary>Tells from the planner's questions to this silo whether the stored reports are old.</summary>
 internal sealed class ReportAge

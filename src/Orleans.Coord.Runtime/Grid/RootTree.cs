@@ -3,10 +3,10 @@ using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server.Grid;
+namespace Orleans.Coord.Runtime.Grid;
 
 /// <summary>A znode as this silo has it.</summary>
 /// <param name="Path">Its path.</param>

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.Net.Security;
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// The server's side of SASL GSSAPI (RFC 4752). Kerberos checks the client's ticket. Then the server offers to use no

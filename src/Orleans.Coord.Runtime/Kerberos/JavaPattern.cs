@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// Rewrites Java's regular expressions for .NET. Some of Java's forms are errors there, such as <c>\Q…\E</c>. Others

@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// Checks Kerberos logins on the thread pool, with the system's GSSAPI library, and posts the results to the replica.

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>Looks into a keytab, so that a wrong file stops the start and not each login.</summary>
 internal static class Keytab

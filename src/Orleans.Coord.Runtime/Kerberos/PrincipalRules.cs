@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// Makes the identity of a Kerberos principal as ZooKeeper does, so that imported access control lists match. The first

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 
-namespace Orleans.Coord.Server.Requests;
+namespace Orleans.Coord.Runtime.Requests;
 
 /// <summary>A file of the audit log, which no other silo may write. One thread at a time may use it.</summary>
 internal sealed class AuditFile : IDisposable

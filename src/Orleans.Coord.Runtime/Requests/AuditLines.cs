@@ -5,7 +5,7 @@ using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server.Requests;
+namespace Orleans.Coord.Runtime.Requests;
 
 /// <summary>
 /// Builds lines of the audit log: the time, then <c>name=value</c> pairs with ZooKeeper's names, separated by tabs.

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server.Requests;
+namespace Orleans.Coord.Runtime.Requests;
 
 /// <summary>
 /// The audit log. It records who changed what, and whose requests were refused. When its file is large, it starts a new

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server.Requests;
+namespace Orleans.Coord.Runtime.Requests;
 
 /// <summary>Remembers when a growing index reached its newest values. Only the replica's turns use it.</summary>
 internal sealed class IndexTimes

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace Orleans.Coord.Server.Requests;
+namespace Orleans.Coord.Runtime.Requests;
 
 /// <summary>
 /// When a request reached each stage, in ticks of <see cref="Stopwatch"/>. No time is before the previous one.

@@ -1,7 +1,7 @@
 using System.Text;
 using Orleans.Coord.Jute;
 
-namespace Orleans.Coord.Server.Requests;
+namespace Orleans.Coord.Runtime.Requests;
 
 /// <summary>Describes requests for people.</summary>
 internal static class RequestText

@@ -3,7 +3,7 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server.Requests;
+namespace Orleans.Coord.Runtime.Requests;
 
 /// <summary>
 /// Spans of requests whose clients named the trace they belong to. They are created when a request is answered, from

@@ -4,7 +4,7 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server.Requests;
+namespace Orleans.Coord.Runtime.Requests;
 
 /// <summary>
 /// Passes each answered request to the audit log, the log of slow requests and the traces. Only the replica's turns use

@@ -4,7 +4,7 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server.Requests;
+namespace Orleans.Coord.Runtime.Requests;
 
 /// <summary>
 /// Logs requests that took long, and where their time went. It writes a few lines in ten seconds and counts the rest,

@@ -1,6 +1,6 @@
 using System.Net;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>The setting <c>Coord:AllowAnonymous</c>: where clients without a login may come from.</summary>
 internal static class AnonymousClients

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>The settings of section <c>Coord:Backup</c>: backups on schedule.</summary>
 internal sealed record BackupSettings

@@ -1,7 +1,7 @@
 using System.Net;
 using Orleans.Coord.Gateway;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>TLS for clients, according to the settings.</summary>
 internal static class ClientTls

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>One entry of <c>Coord:Cluster</c>: a member's id, and where it listens for the other members.</summary>
 internal sealed record ClusterEntry(int Id, string Host, int Port)

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 // How clients prove who they are.
 internal sealed partial record CoordSettings

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 // What operators can see and do.
 internal sealed partial record CoordSettings

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 // How silos find and trust each other.
 internal sealed partial record CoordSettings

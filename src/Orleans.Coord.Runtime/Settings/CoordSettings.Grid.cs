@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 // What a silo does for namespaces.
 internal sealed partial record CoordSettings

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 // How much clients may ask of a silo.
 internal sealed partial record CoordSettings

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// The settings of section <c>Coord</c>. <see cref="SettingsLoader"/> reads them, and <c>docs/SETTINGS.md</c> lists

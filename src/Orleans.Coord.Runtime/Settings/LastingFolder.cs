@@ -1,7 +1,7 @@
 using System.Net;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// Keeps a member on a network from beginning in a folder that will not last. Such a member gets the tree back from the

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>The settings <c>Coord:ClientAddress</c> and <c>Coord:SiloAddress</c> as addresses to bind.</summary>
 internal static class ListenAddress

@@ -1,7 +1,7 @@
 using System.Net;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>The members that a silo dials at its start, and where each listens for the others.</summary>
 /// <param name="ById">Each member by its id.</param>

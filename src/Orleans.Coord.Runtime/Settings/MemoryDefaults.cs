@@ -1,8 +1,8 @@
 using System.Globalization;
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Runtime.Figures;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>The settings whose defaults follow the silo's memory. A value that the operator gives stays.</summary>
 internal static class MemoryDefaults

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// How a silo divides <c>MemoryBytes</c>: what each budget may take at most. With the default settings and 384 MiB or

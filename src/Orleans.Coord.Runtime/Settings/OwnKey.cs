@@ -2,7 +2,7 @@ using System.Text;
 using Orleans.Coord.Tcp;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>The file with an ensemble's key, which only its owner may read.</summary>
 internal static class OwnKey

@@ -1,7 +1,7 @@
 using System.Net;
 using Orleans.Coord.Tcp;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// How the members of a group authenticate each other: with TLS, with the ensemble's key, or not at all. Without TLS

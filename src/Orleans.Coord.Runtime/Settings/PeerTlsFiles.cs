@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
 using Orleans.Coord.Tcp;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>The certificates for links between members, from the files that <c>Coord:PeerTls</c> names.</summary>
 internal static class PeerTlsFiles

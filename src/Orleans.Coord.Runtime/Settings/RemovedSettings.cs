@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// Settings that no longer exist. Each one stops the start and names the step, because a silo that ignored it could do

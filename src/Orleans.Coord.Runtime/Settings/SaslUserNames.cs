@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Configuration;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// Refuses SASL users that would be lost. Logins tell <c>Bob</c> from <c>bob</c>, but the names of settings do not, so

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Reflection;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// Declares a setting once: its description for the operator, and the values that it accepts. Binding, checks and

@@ -3,7 +3,7 @@ using System.Text.Json;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Configuration.Json;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>The settings of a JSON file, with errors that name the file.</summary>
 internal sealed class SettingsFile(string path) : JsonStreamConfigurationProvider(new()), IConfigurationSource

@@ -1,7 +1,7 @@
 using System.Reflection;
 using Microsoft.Extensions.Configuration;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>Reads the settings: file, then environment, then flags. Later ones override earlier ones.</summary>
 internal static class SettingsLoader

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>The defaults of a silo whose log is in a store, in the program and in an application.</summary>
 internal static class StoreDefaults

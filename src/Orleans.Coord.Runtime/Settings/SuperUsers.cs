@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>Reads the three settings that name super users. Each has a separator that its ids cannot end in.</summary>
 internal static partial class SuperUsers

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>How much of a silo's memory the tree may take.</summary>
 internal static class TreeMemory

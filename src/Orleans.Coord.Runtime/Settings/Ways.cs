@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// The ways to run, by how they are started. A silo has one of them. A setting names those in which it has an effect,

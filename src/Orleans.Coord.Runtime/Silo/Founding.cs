@@ -3,7 +3,7 @@ using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// How a default tree begins. The founder with the lowest id writes an empty tree as its first snapshot, with a zxid

@@ -1,7 +1,7 @@
 using Orleans.Coord.Replication;
 using Orleans.Coord.Tcp;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// A replica's links to the other members of its group: sockets for the root group, and grain calls for a namespace.

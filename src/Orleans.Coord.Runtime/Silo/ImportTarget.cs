@@ -5,7 +5,7 @@ using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// Writes a tree as the first snapshot of a new data directory. Its index is above every imported zxid, so it can serve

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>The file <c>silo.pid</c>, which names the program's process while it runs.</summary>
 internal sealed class PidFile(string folder)

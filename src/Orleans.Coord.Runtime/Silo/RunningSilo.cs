@@ -2,12 +2,12 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Admin;
-using Orleans.Coord.Server.Backup;
-using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Runtime.Admin;
+using Orleans.Coord.Runtime.Backup;
+using Orleans.Coord.Runtime.Figures;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// One replica, of the root group or of a namespace, with its gateway, its backups, and what watches over them. Its

@@ -1,7 +1,7 @@
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Sockets;
+using Orleans.Coord.Runtime.Sockets;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// What the members of namespaces on one silo use together, so that an idle one costs no thread and little memory. The

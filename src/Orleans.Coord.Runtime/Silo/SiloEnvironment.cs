@@ -1,6 +1,6 @@
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Backup;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>What a silo is part of.</summary>
 internal sealed record SiloEnvironment

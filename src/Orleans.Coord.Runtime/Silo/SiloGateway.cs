@@ -2,10 +2,10 @@ using System.Net;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Admin;
+using Orleans.Coord.Runtime.Admin;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>Makes a silo's gateway from its settings: what clients, operators and monitors connect to.</summary>
 internal static class SiloGateway

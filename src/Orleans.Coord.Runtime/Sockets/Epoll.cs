@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
 
-namespace Orleans.Coord.Server.Sockets;
+namespace Orleans.Coord.Runtime.Sockets;
 
 /// <summary>What has happened to a socket. The values are those of epoll_ctl(2).</summary>
 [Flags]

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using System.Threading.Tasks.Sources;
 
-namespace Orleans.Coord.Server.Sockets;
+namespace Orleans.Coord.Runtime.Sockets;
 
 /// <summary>
 /// A connection that a <see cref="SocketPoller"/> watches. A read or a write that had to wait continues on the

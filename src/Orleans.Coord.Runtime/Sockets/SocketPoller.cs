@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 
-namespace Orleans.Coord.Server.Sockets;
+namespace Orleans.Coord.Runtime.Sockets;
 
 /// <summary>Hears about the rounds of a <see cref="SocketPoller"/>, on the thread that runs each round.</summary>
 internal interface IRoundObserver

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
+using Orleans.Coord.Runtime.Figures;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Figures;
-using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server.Clustered;
 

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Runtime.Figures;
 using Orleans.Coord.Server.Owner;
 
 namespace Orleans.Coord.Server.Composition;

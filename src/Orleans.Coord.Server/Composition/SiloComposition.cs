@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Figures;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Figures;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Server.Composition;

@@ -2,9 +2,9 @@ using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Owner;
-using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Composition;

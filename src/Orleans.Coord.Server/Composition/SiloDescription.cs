@@ -1,8 +1,8 @@
 using System.Net;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Owner;
-using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server.Composition;
 

@@ -1,6 +1,6 @@
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 
 namespace Orleans.Coord.Server.Composition;
 

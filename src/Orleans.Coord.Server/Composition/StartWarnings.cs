@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Server.Figures;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Figures;
+using Orleans.Coord.Runtime.Silo;
 
 namespace Orleans.Coord.Server.Composition;
 

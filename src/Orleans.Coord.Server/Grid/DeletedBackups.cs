@@ -2,7 +2,8 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Backup;
+using Orleans.Coord.Runtime.Grid;
 
 namespace Orleans.Coord.Server.Grid;
 

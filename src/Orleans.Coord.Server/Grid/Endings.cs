@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Runtime.Grid;
 
 namespace Orleans.Coord.Server.Grid;
 

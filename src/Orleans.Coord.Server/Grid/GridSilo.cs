@@ -9,10 +9,11 @@ using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Backup;
+using Orleans.Coord.Runtime.Grid;
+using Orleans.Coord.Runtime.Silo;
+using Orleans.Coord.Runtime.Sockets;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Silo;
-using Orleans.Coord.Server.Sockets;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Server.Grid;

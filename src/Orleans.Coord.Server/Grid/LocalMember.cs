@@ -5,7 +5,8 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Grid;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 

@@ -5,8 +5,9 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Runtime.Grid;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server.Grid;
 

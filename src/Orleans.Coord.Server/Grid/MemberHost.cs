@@ -8,8 +8,8 @@ using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Silo;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Grid;

@@ -1,5 +1,5 @@
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 
 namespace Orleans.Coord.Server.Grid;
 

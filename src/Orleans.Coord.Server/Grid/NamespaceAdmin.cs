@@ -2,6 +2,7 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Runtime.Grid;
 
 namespace Orleans.Coord.Server.Grid;
 

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Grid;

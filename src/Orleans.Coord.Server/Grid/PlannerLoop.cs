@@ -4,6 +4,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Runtime.Grid;
 
 namespace Orleans.Coord.Server.Grid;
 

@@ -1,8 +1,9 @@
 using System.Globalization;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Server.Admin;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Admin;
+using Orleans.Coord.Runtime.Grid;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 

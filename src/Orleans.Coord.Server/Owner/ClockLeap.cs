@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 

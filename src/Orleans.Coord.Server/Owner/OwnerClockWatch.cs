@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 
 namespace Orleans.Coord.Server.Owner;
 

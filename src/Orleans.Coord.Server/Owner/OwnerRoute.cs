@@ -5,6 +5,7 @@ using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Owner;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Runtime.Silo;
 
 namespace Orleans.Coord.Server.Owner;
 
@@ -84,7 +85,7 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
     /// <summary>The owner's replica as the grains of this silo see it.</summary>
     /// <param name="id">The group's one member.</param>
     /// <param name="here">The replica, if this silo is the owner.</param>
-    public LocalReplica ForGrains(ReplicaId id, Silo.ReplicaPump? here)
+    public LocalReplica ForGrains(ReplicaId id, ReplicaPump? here)
     {
         var carried = new CarriedFrontend(connection => ConnectAsync(
             connection.RemoteEndPoint, connection.IsOfSilo ? [(OfSilo, "")] : [],

@@ -6,7 +6,7 @@ using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Owner;
 using Orleans.Coord.Replication.Owner;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 

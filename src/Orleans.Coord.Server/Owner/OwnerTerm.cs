@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Owner;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Owner;

@@ -1,5 +1,5 @@
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 

@@ -1,10 +1,10 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
-using Orleans.Coord.Server.Admin;
+using Orleans.Coord.Runtime.Admin;
+using Orleans.Coord.Runtime.Figures;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Composition;
-using Orleans.Coord.Server.Figures;
-using Orleans.Coord.Server.Silo;
 
 namespace Orleans.Coord.Server.Owner;
 

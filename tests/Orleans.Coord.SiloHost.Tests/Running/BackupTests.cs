@@ -2,8 +2,8 @@ using System.Text;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Migration.Backup;
 using Orleans.Coord.Migration.Import;
-using Orleans.Coord.Server.Admin;
-using Orleans.Coord.Server.Backup;
+using Orleans.Coord.Runtime.Admin;
+using Orleans.Coord.Runtime.Backup;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.SiloHost.Tests.Running;

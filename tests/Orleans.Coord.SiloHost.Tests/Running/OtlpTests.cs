@@ -8,7 +8,7 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
-using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Runtime.Figures;
 using Orleans.Coord.SiloHost.Telemetry;
 
 namespace Orleans.Coord.SiloHost.Tests.Running;

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Configuration;
 using Orleans.Coord.Gateway;
-using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Runtime.Figures;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.SiloHost.Tests.Running;

@@ -1,6 +1,6 @@
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// Wakes replicas when their ticks are due, and runs their turns. Waking the thread pool each time would be most of

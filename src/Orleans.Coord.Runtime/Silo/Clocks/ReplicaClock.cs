@@ -1,6 +1,6 @@
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>A replica's time: what the clocks say, and how many ticks have passed.</summary>
 internal abstract class ReplicaClock : IDisposable

@@ -1,7 +1,7 @@
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Owner;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>An <see cref="OwnerClock"/> on this machine's clocks, which any thread may call.</summary>
 internal sealed class SharedOwnerClock

@@ -1,6 +1,6 @@
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// The time of a <see cref="TimeProvider"/> that may jump, for instance in a test. The replica gets one turn for each

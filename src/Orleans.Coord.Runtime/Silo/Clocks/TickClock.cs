@@ -1,6 +1,6 @@
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// Counts a replica's time in ticks, and wakes it when the next one is due. An idle replica sleeps. Time beyond the

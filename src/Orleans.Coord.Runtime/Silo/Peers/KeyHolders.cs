@@ -6,7 +6,7 @@ using System.Text.Json;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// Serves those who connect to the port for members with the members' key or certificate, but are no members: silos

@@ -1,7 +1,7 @@
 using System.Text;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>What a member tells a silo that wants to found its group with it, or to join it. Sent as JSON.</summary>
 /// <param name="Id">The member.</param>

@@ -1,8 +1,8 @@
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Figures;
-using Orleans.Coord.Server.Requests;
+using Orleans.Coord.Runtime.Figures;
+using Orleans.Coord.Runtime.Requests;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// The notes that members send each other about elections, the leader's part of traces, and their settings.

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// A data directory whose disk is not mounted yet looks like one whose disk was wiped. But it lies below fewer mounts

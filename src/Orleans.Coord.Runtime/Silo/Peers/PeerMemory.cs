@@ -4,7 +4,7 @@ using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// What this member remembers about the other members' data. Changes are on the disk within a second.

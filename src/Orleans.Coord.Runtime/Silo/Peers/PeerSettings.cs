@@ -3,9 +3,9 @@ using System.Text;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Jute;
-using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Runtime.Figures;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// The other members' settings. They differ during a rolling change, or by mistake. Only the replica's turns use this.

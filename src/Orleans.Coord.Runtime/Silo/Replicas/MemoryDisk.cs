@@ -1,6 +1,6 @@
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server;
+namespace Orleans.Coord.Runtime;
 
 /// <summary>A disk in memory, for servers whose data need not outlive their process. Safe for concurrent use.</summary>
 internal sealed class MemoryDisk : IDisk

@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// Limits the messages from other members that wait for the replica. Beyond the limit, messages are dropped. Members

@@ -5,15 +5,15 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Backup;
-using Orleans.Coord.Server.Figures;
-using Orleans.Coord.Server.Grid;
-using Orleans.Coord.Server.Requests;
-using Orleans.Coord.Server.Sockets;
+using Orleans.Coord.Runtime.Backup;
+using Orleans.Coord.Runtime.Figures;
+using Orleans.Coord.Runtime.Grid;
+using Orleans.Coord.Runtime.Requests;
+using Orleans.Coord.Runtime.Sockets;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>Where a replica's data are.</summary>
 /// <param name="Disk">The disk.</param>

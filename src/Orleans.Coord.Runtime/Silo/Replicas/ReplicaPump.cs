@@ -6,12 +6,12 @@ using Orleans.Coord.Consensus;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Figures;
-using Orleans.Coord.Server.Requests;
-using Orleans.Coord.Server.Sockets;
+using Orleans.Coord.Runtime.Figures;
+using Orleans.Coord.Runtime.Requests;
+using Orleans.Coord.Runtime.Sockets;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// A replica's mailbox, on every host. If no turn is running, the posting thread runs one at once. If one runs, it

@@ -2,7 +2,7 @@ using System.Net;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// Sends a turn's replies to clients before its messages to the other members. A turn that answers a write also tells

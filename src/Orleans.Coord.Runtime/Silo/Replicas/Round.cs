@@ -1,7 +1,7 @@
 using System.Diagnostics;
-using Orleans.Coord.Server.Sockets;
+using Orleans.Coord.Runtime.Sockets;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// A thread that brings letters for many replicas posts them all, and runs their turns afterwards. It is the thread of

@@ -1,6 +1,6 @@
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Server.Silo;
+namespace Orleans.Coord.Runtime.Silo;
 
 /// <summary>
 /// Runs one kind of work that must not wait in the thread pool, where thousands of grain calls may come first.

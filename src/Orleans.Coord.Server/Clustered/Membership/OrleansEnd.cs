@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Server.Figures;
+using Orleans.Coord.Runtime.Figures;
 
 namespace Orleans.Coord.Server.Clustered;
 

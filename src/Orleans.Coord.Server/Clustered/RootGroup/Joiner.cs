@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Server.Clustered;

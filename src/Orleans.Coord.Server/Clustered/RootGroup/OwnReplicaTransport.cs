@@ -4,7 +4,7 @@ using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 
 namespace Orleans.Coord.Server.Clustered;
 

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Server.Silo;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Messaging;
 
 namespace Orleans.Coord.Server.Clustered;

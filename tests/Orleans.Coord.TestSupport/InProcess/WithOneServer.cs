@@ -1,0 +1,34 @@
+using System.Text;
+
+namespace Orleans.Coord.Testing;
+
+/// <summary>A server for each test, which deletes empty containers at once, and two applications that use it.</summary>
+public abstract class WithOneServer : IAsyncLifetime
+{
+    private protected CoordTestServer Server { get; private set; } = null!;
+
+    private protected CoordDataSource Source { get; private set; } = null!;
+
+    private protected CoordClient Other { get; private set; } = null!;
+
+    public async Task InitializeAsync()
+    {
+        Server = await CoordTestServer.StartAsync(static options => options.Settings["ContainerCheckMs"] = "10");
+        Source = Server.CreateDataSource(PatientClient.Configure);
+        Other = await Server.ConnectAsync(PatientClient.Configure);
+    }
+
+    public async Task DisposeAsync()
+    {
+        await Source.DisposeAsync();
+        await Other.DisposeAsync();
+        await Server.DisposeAsync();
+    }
+
+    private protected static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
+
+    private protected static string Text(ReadOnlyMemory<byte> data) => Encoding.UTF8.GetString(data.Span);
+
+    private protected Task ChildrenAsync(string path, int count) => Eventually.TrueAsync(
+        async () => ((await Other.ExistsAsync(path))?.NumChildren ?? 0) == count, $"{path} has {count} children");
+}

@@ -63,6 +63,16 @@ internal sealed class OwnCluster : IAsyncDisposable
         }
     }
 
+    /// <summary>Why a silo does not start. The refusal must come before Orleans runs what it would never stop.</summary>
+    public async Task<string> RefusalAsync(Action<ISiloBuilder> configure, params string[] arguments)
+    {
+        var stage = new RuntimeServicesStage();
+        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => StartAsync(
+            configure + (silo => silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(stage)), arguments));
+        Assert.False(stage.HasStarted, "Orleans' grain directory was started, and will spin.");
+        return refusal.Message;
+    }
+
     public async Task StopAsync(IHost silo)
     {
         _silos.Remove(silo);
@@ -78,5 +88,14 @@ internal sealed class OwnCluster : IAsyncDisposable
         }
 
         _folder.Delete(recursive: true);
+    }
+
+    private sealed class RuntimeServicesStage : ILifecycleParticipant<ISiloLifecycle>
+    {
+        public bool HasStarted { get; private set; }
+
+        public void Participate(ISiloLifecycle observer) => observer.Subscribe(
+            nameof(RuntimeServicesStage), ServiceLifecycleStage.RuntimeServices,
+            _ => Task.FromResult(HasStarted = true));
     }
 }

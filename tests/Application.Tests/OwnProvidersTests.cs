@@ -1,3 +1,4 @@
+using System.Security.Cryptography;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
@@ -84,8 +85,7 @@ public sealed class OwnProvidersTests
         await cluster.StopAsync(first);
 
         const string Keep = "--Cluster:KeepClustering=true";
-        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => cluster.StartAsync(Bound, Keep));
-        Assert.Contains("1 grain states in", refusal.Message);
+        Assert.Contains("1 grain states in", await cluster.RefusalAsync(Bound, Keep));
 
         IHost second = await cluster.StartAsync(Bound, Keep, "--Cluster:Providers=None");
         Assert.Equal(1, await PurseOf(second).AddAsync(1));
@@ -121,9 +121,20 @@ public sealed class OwnProvidersTests
         Assert.Equal(serviceId, named.Services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId);
     }
 
-    private static async Task<string> RefusalAsync(OwnCluster cluster, Action<ISiloBuilder> own) =>
-        (await Assert.ThrowsAsync<CoordServerException>(
-            () => cluster.StartAsync(own + (silo => silo.UseCoordCluster(cluster.Member))))).Message;
+    [Fact]
+    public async Task A_further_silo_with_another_key_is_refused_before_Orleans_runs()
+    {
+        await using var cluster = new OwnCluster();
+        await cluster.StartAsync(silo => silo.UseCoordCluster(cluster.Member));
+        Assert.Contains("key", await cluster.RefusalAsync(silo => silo.UseCoordCluster(options =>
+        {
+            cluster.Further(options);
+            options.Key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
+        })));
+    }
+
+    private static Task<string> RefusalAsync(OwnCluster cluster, Action<ISiloBuilder> own) =>
+        cluster.RefusalAsync(own + (silo => silo.UseCoordCluster(cluster.Member)));
 
     private static IGrainDirectory? DirectoryOf(IServiceProvider services) =>
         services.GetKeyedService<IGrainDirectory>(GrainDirectoryAttribute.DEFAULT_GRAIN_DIRECTORY);

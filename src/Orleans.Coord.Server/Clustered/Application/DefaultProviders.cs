@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Client;
@@ -92,8 +91,10 @@ internal sealed class DefaultProviders(Action<CoordClientOptions> connect)
     /// <param name="services">The silo's services.</param>
     /// <param name="root">The path that the sessions see as <c>/</c>.</param>
     /// <param name="leftOut">The providers that the application has left out by name.</param>
+    /// <param name="stopping">Ends the waiting for the members.</param>
     /// <exception cref="CoordServerException">The application must choose.</exception>
-    public async Task RefuseUnusedDataAsync(IServiceProvider services, string root, CoordClusterProviders leftOut)
+    public async Task RefuseUnusedDataAsync(
+        IServiceProvider services, string root, CoordClusterProviders leftOut, CancellationToken stopping)
     {
         _ = (services.GetService<IGrainStorage>(), services.GetService<IReminderTable>());
         string service = $"/orleans/{services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId}";
@@ -109,7 +110,6 @@ internal sealed class DefaultProviders(Action<CoordClientOptions> connect)
 
         async Task RequireEmptyAsync(string path, string what, CoordClusterProviders provider)
         {
-            CancellationToken stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
             if (await CountAsync(path, stopping) is > 0 and int count)
             {
                 throw new CoordServerException(

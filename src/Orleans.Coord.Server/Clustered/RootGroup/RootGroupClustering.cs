@@ -69,9 +69,12 @@ internal sealed partial class RootGroupClustering(
         providers.AddTo(silo, wanted);
         silo.Services.AddSingleton(
             all => all.GetService<DevelopmentSilo>() is null ? Access : Access with { Members = 1 });
-        StartStep.Add(
-            silo, ServiceLifecycleStage.ApplicationServices,
-            (services, _) => providers.RefuseUnusedDataAsync(services, Root, leftOut));
+        StartStep.Add(silo, ServiceLifecycleStage.RuntimeInitialize, async (services, _, cancelled) =>
+        {
+            // The table of silos waits in the same way, but in a stage that is too late to refuse a wrong key.
+            await UntilServedAsync(services, cancelled);
+            await providers.RefuseUnusedDataAsync(services, Root, leftOut, cancelled);
+        });
         return providers;
     }
 

@@ -44,11 +44,11 @@ public sealed partial class GatewayServer : IAsyncDisposable
     /// <param name="authority">
     /// Checks who can change anything through the admin server. Without it, all changes are refused.
     /// </param>
-    /// <param name="tree">Its tree. Without it there is no dashboard.</param>
-    public GatewayServer(
+    /// <param name="dashboard">Makes the dashboard. Without it there is none.</param>
+    internal GatewayServer(
         GatewayOptions options, ICoordFrontend frontend, ILoggerFactory loggers, IServerReport? report = null,
         ISnapshotAdmin? snapshots = null, IAdminAuthority? authority = null,
-        ITreeReader? tree = null)
+        IAdminDashboard.Factory? dashboard = null)
     {
         ArgumentNullException.ThrowIfNull(options);
         EndPoint = options.EndPoint;
@@ -75,9 +75,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
         _makeRoutes = front => new AdminRoutes(
             front.Access,
             // The dashboard needs a login. It has its own line for lists, so that strangers cannot block it.
-            !front.HasDashboard || tree is null ? null : new SiloDashboard(
-                reports, new AdminAnswers(AnswerLine.ForLists(), front.Wire), tree,
-                new TreeWriter(frontend, budgets, options.MaxFrameBytes)),
+            front.HasDashboard ? dashboard?.Invoke(reports, new(AnswerLine.ForLists(), front.Wire), frontend) : null,
             routes =>
             {
                 new AdminProbes(reports).Map(routes);

@@ -18,12 +18,15 @@ public sealed class DependencyRuleTests
         ["Replication"] = ["Primitives", "Jute", "Consensus", "Tree"],
         ["Wal"] = ["Primitives", "Consensus", "Tree", "Replication"],
         ["Diagnostics"] = ["Primitives", "Jute", "Client", "Client.Hosting"],
-        ["Gateway"] = ["Primitives", "Jute", "Replication", "Diagnostics", "Client"],
+        ["Gateway"] = ["Primitives", "Jute", "Replication"],
         ["Tcp"] = ["Primitives", "Jute", "Replication"],
         ["Grains.Abstractions"] = ["Primitives"],
         ["Grains"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Grains.Abstractions", "Membership"],
         ["Client"] = ["Primitives", "Jute"],
-        ["Runtime"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp"],
+        ["Runtime"] =
+        [
+            "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Diagnostics", "Client",
+        ],
         ["Server"] =
         [
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
@@ -49,7 +52,8 @@ public sealed class DependencyRuleTests
         ["OpenTelemetry"] = ["Client"],
         ["Cli"] =
         [
-            "Primitives", "Jute", "Tree", "Replication", "Wal", "Diagnostics", "Client", "Recipes", "Client.Hosting",
+            "Primitives", "Jute", "Tree", "Replication", "Wal", "Gateway", "Diagnostics", "Client", "Recipes",
+            "Client.Hosting",
         ],
     };
 

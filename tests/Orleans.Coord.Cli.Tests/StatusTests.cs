@@ -1,3 +1,4 @@
+using Orleans.Coord.Gateway;
 using Spectre.Console;
 
 namespace Orleans.Coord.Cli.Tests;

@@ -2,7 +2,9 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
+using Orleans.Coord.Diagnostics;
 using Orleans.Coord.Jute;
+using Orleans.Coord.Runtime.Dashboard;
 
 namespace Orleans.Coord.Gateway.Tests;
 

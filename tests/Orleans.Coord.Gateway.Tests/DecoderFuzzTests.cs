@@ -1,5 +1,6 @@
 using System.Security.Authentication;
 using System.Text;
+using Orleans.Coord.Diagnostics;
 
 namespace Orleans.Coord.Gateway.Tests;
 

@@ -1,4 +1,5 @@
 using System.Net;
+using Orleans.Coord.Runtime.Dashboard;
 
 namespace Orleans.Coord.Gateway.Tests;
 
@@ -11,7 +12,7 @@ internal sealed class GatewayFixture : IAsyncDisposable
     {
         Server = new GatewayServer(
             options with { EndPoint = new IPEndPoint(IPAddress.Loopback, 0) }, Frontend, Log, report, snapshots,
-            authority, tree);
+            authority, tree is null ? null : SiloDashboard.Of(tree));
     }
 
     public FakeFrontend Frontend { get; } = new();

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Routing;
 using Orleans.Coord.Client.Hosting;
 
@@ -45,7 +46,7 @@ internal sealed class DashboardEndpoints(DashboardHost host)
 
     /// <summary>The endpoint of something that changes the tree or the servers.</summary>
     public RequestDelegate Change(Func<HttpContext, Task<JsonObject>> change) => Guard(async context =>
-        await context.WriteJsonAsync(host.IsReadOnly
+        await DashboardFiles.WriteAsync(context, host.IsReadOnly
             ? Failure(context, StatusCodes.Status403Forbidden, "This dashboard is read-only.")
             : await ExplainAsync(context, change)));
 
@@ -66,9 +67,13 @@ internal sealed class DashboardEndpoints(DashboardHost host)
     {
         context.Response.Headers.CacheControl = isFile ? "no-cache" : "no-store";
         DashboardFiles.AddHeaders(context.Response);
-        return host.Refuse(context, isFile) is not var (status, reason) ? answer(context)
-            : isFile ? context.WriteTextAsync(reason + "\n", status)
-            : context.WriteJsonAsync(Failure(context, status, reason));
+        if (host.Refuse(context, isFile) is not var (status, reason))
+        {
+            return answer(context);
+        }
+
+        JsonObject failure = Failure(context, status, reason);
+        return isFile ? DashboardFiles.WriteAsync(context, reason + "\n") : DashboardFiles.WriteAsync(context, failure);
     };
 
     private async Task<JsonObject> ExplainAsync(HttpContext context, Func<HttpContext, Task<JsonObject>> compose)
@@ -182,11 +187,15 @@ internal sealed class DashboardEndpoints(DashboardHost host)
         }
 
         // Parsed JSON takes many times its own size.
-        context.AllowBody(host.MaxChangeBytes);
+        if (context.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } limit)
+        {
+            limit.MaxRequestBodySize = host.MaxChangeBytes;
+        }
+
         (TreeAccess tree, string path) = (host.TreeOf(context), PathOf(context));
         return await ZnodeChange.TryReadAsync(path, context.Request.Body, context.RequestAborted) is { } change
             ? await WriteAsync(
-                path, async () => DashboardJson.Changed(await tree.ChangeAsync(change), CoordErrorCode.Ok, []))
+                path, async () => DashboardJson.Changed(await tree.ChangeAsync(change), CoordErrorCode.Ok))
             : Failure(context, StatusCodes.Status400BadRequest, "The request cannot be read");
     }
 
@@ -201,7 +210,7 @@ internal sealed class DashboardEndpoints(DashboardHost host)
             bool isUnknown = e is CoordTimeoutException or SessionLostException;
             CoordErrorCode code = isUnknown ? CoordErrorCode.ConnectionLoss : e.Code;
             return DashboardJson.Changed(
-                path, code, code == CoordErrorCode.SystemError ? await host.FindProblemsAsync() : []);
+                path, code, code == CoordErrorCode.SystemError ? await host.WhyRefusedAsync() : null);
         }
     }
 }

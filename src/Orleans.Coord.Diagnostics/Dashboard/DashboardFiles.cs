@@ -22,6 +22,14 @@ internal static class DashboardFiles
         response.Headers["Cross-Origin-Opener-Policy"] = "same-origin";
     }
 
+    /// <summary>Answers in JSON.</summary>
+    public static Task WriteAsync(HttpContext context, JsonObject answer) =>
+        WriteAsync(context, answer.ToJsonString(), "application/json");
+
+    /// <summary>Answers with text.</summary>
+    public static Task WriteAsync(HttpContext context, string text, string type = "text/plain") =>
+        TypedResults.Text(text, type + "; charset=utf-8").ExecuteAsync(context);
+
     /// <summary>Sends the file that the route names, or the page itself.</summary>
     public static async Task SendAsync(HttpContext context, DashboardHost host)
     {
@@ -37,7 +45,7 @@ internal static class DashboardFiles
         if (name == "host.js")
         {
             var about = new JsonObject { ["isApplication"] = host.IsApplication, ["isReadOnly"] = host.IsReadOnly };
-            await context.WriteTextAsync($"export const host = {about.ToJsonString()};\n", type: "text/javascript");
+            await WriteAsync(context, $"export const host = {about.ToJsonString()};\n", "text/javascript");
             return;
         }
 

@@ -34,11 +34,10 @@ internal abstract class DashboardHost
 
     /// <summary>Composes and sends the answer to a read.</summary>
     public virtual async Task SendAsync(HttpContext context, string name, Func<Task<JsonObject>> compose) =>
-        await context.WriteJsonAsync(await compose());
+        await DashboardFiles.WriteAsync(context, await compose());
 
-    /// <summary>The servers' problems, which explain a write that they have refused without a reason.</summary>
-    public virtual Task<IEnumerable<HealthProblem>> FindProblemsAsync() =>
-        Task.FromResult<IEnumerable<HealthProblem>>([]);
+    /// <summary>The problem that explains a write which was refused without a reason; null if none does.</summary>
+    public virtual Task<string?> WhyRefusedAsync() => Task.FromResult<string?>(null);
 
     /// <summary>The text of an exception that means that no server answers; null for any other exception.</summary>
     public virtual string? DescribeOutage(Exception error) => (error as CoordException)?.Code

@@ -123,12 +123,11 @@ internal static class DashboardJson
     /// <summary>The outcome of a change.</summary>
     /// <param name="path">The znode's path, which the server completes for a sequential one.</param>
     /// <param name="code">The server's answer.</param>
-    /// <param name="problems">The server's problems, if it has refused the change without a reason.</param>
-    public static JsonObject Changed(string path, CoordErrorCode code, IEnumerable<HealthProblem> problems) => new()
+    /// <param name="problem">The server's problem, if it has refused the change without a reason.</param>
+    public static JsonObject Changed(string path, CoordErrorCode code, string? problem = null) => new()
     {
         ["path"] = path,
-        ["error"] = code == CoordErrorCode.Ok ? null
-            : problems.FirstOrDefault(static one => Health.RefusesWrites(one.Check))?.Text ?? Explain(code),
+        ["error"] = code == CoordErrorCode.Ok ? null : problem ?? Explain(code),
         ["code"] = $"{code}",
     };
 

@@ -11,13 +11,13 @@ internal sealed class AdminRoutes : IAsyncDisposable
 {
     private readonly CancellationTokenSource _ended = new();
     private readonly ServiceProvider _services;
-    private readonly SiloDashboard? _dashboard;
+    private readonly IAdminDashboard? _dashboard;
     private readonly RequestDelegate _pipeline;
 
     /// <param name="access">Decides who is answered.</param>
     /// <param name="dashboard">Null for none.</param>
     /// <param name="map">Adds all other routes.</param>
-    public AdminRoutes(AdminAccess access, SiloDashboard? dashboard, Action<IEndpointRouteBuilder> map)
+    public AdminRoutes(AdminAccess access, IAdminDashboard? dashboard, Action<IEndpointRouteBuilder> map)
     {
         _dashboard = dashboard;
         // Routing gets a log without a sink, because it would write two lines for each probe.

@@ -131,7 +131,7 @@ internal static class AdminText
         {
             ["timestamp"] = one.At.ToUnixTimeMilliseconds(),
             ["request"] = one.Request,
-            ["session_id"] = DashboardJson.Hex(one.SessionId),
+            ["session_id"] = $"0x{one.SessionId:x}",
             ["client"] = one.Client,
             ["total_ms"] = Math.Round(one.Total.TotalMilliseconds),
             ["queue_ms"] = Math.Round(one.Queue.TotalMilliseconds),

@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Runtime.Admin;
+using Orleans.Coord.Runtime.Dashboard;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Runtime.Silo;
@@ -39,7 +40,7 @@ internal static class SiloGateway
                 Key = environment.Key,
             },
             replica.Pump, loggers, new ReplicaReport(replica, settings, surroundings), snapshots,
-            AdminAuthority.Of(settings, folder, () => replica), new ReplicaTreeReader(replica.Pump))
+            AdminAuthority.Of(settings, folder, () => replica), SiloDashboard.Of(new ReplicaTreeReader(replica.Pump)))
         {
             Namespaces = () => replica.Namespaces,
         };

@@ -60,9 +60,9 @@ internal sealed class EnsembleDashboard(CommandContext command, AdminLink? admin
         return isFile || isKnown ? null : (StatusCodes.Status401Unauthorized, "The token is wrong.");
     }
 
-    public override async Task<IEnumerable<HealthProblem>> FindProblemsAsync() =>
+    public override async Task<string?> WhyRefusedAsync() => Health.WhyRefused(
         (await StatusReader.ReadAsync(command.Link.Settings, command.Cancellation))
-            .SelectMany(static server => server.Problems);
+            .SelectMany(static server => server.Problems));
 
     public override string? DescribeOutage(Exception error) =>
         error is CliException or IOException ? error.Message : base.DescribeOutage(error);

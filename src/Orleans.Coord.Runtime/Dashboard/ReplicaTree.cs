@@ -1,7 +1,9 @@
 using Orleans.Coord.Client;
+using Orleans.Coord.Diagnostics;
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
 
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Runtime.Dashboard;
 
 /// <summary>The tree of this silo's replica, for one caller without a session.</summary>
 internal sealed class ReplicaTree(

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Diagnostics;
+namespace Orleans.Coord.Gateway;
 
 /// <summary>
 /// The one judgement of a server's health. A silo applies it to its own metrics, and gives the result to probes, to
@@ -116,6 +116,10 @@ internal sealed partial class Health(string? state, IReadOnlyDictionary<string, 
     /// <summary>Whether a check's failure is a reason for which a server refuses writes.</summary>
     public static bool RefusesWrites(string check) => Array.Exists(
         _rules, rule => rule.Name == check && rule.Readiness is Readiness.Ends or Readiness.EndsForSpace);
+
+    /// <summary>The first of some problems for which a server refuses writes; null if none is such.</summary>
+    public static string? WhyRefused(IEnumerable<HealthProblem> problems) =>
+        problems.FirstOrDefault(static one => RefusesWrites(one.Check))?.Text;
 
     private Found[] Serving() => state switch
     {

@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
+using Orleans.Coord.Gateway;
 
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Runtime.Dashboard;
 
 /// <summary>The last hour of the dashboard's charts. Each point is the change between two readings.</summary>
 internal sealed class ChartHistory

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Diagnostics;
+namespace Orleans.Coord.Gateway;
 
 /// <summary>Distinguishes requests of our own page from requests that other sites make a browser send.</summary>
 internal static class PageOrigin

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Diagnostics;
+namespace Orleans.Coord.Gateway;
 
 /// <content>The checks of the whole grid. Every silo makes them, whether or not it has members of namespaces.</content>
 internal sealed partial class Health

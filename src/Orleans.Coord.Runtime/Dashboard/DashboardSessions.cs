@@ -1,6 +1,8 @@
 using System.Text.Json.Nodes;
+using Orleans.Coord.Diagnostics;
+using Orleans.Coord.Gateway;
 
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Runtime.Dashboard;
 
 /// <summary>The sessions: where their clients are, what they own and what they watch.</summary>
 internal static class DashboardSessions

@@ -1,10 +1,9 @@
-using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.Runtime.Admin;
+namespace Orleans.Coord.Runtime.Dashboard;
 
 /// <summary>Reads znodes in one of the replica's turns, for a caller without a session.</summary>
 internal sealed class ReplicaTreeReader(ReplicaPump pump) : ITreeReader

@@ -5,16 +5,18 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Orleans.Coord.Diagnostics;
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication.Grid;
 
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Runtime.Dashboard;
 
 /// <summary>
 /// The dashboard on a silo's admin port, whose data require the admin token. It reads and changes the tree with the
 /// caller's identities. A caller can add one with the header <c>Coord-Identity: digest BASE64</c>.
 /// </summary>
 internal sealed class SiloDashboard(ReportSource source, AdminAnswers answers, ITreeReader tree, TreeWriter writer)
-    : DashboardHost
+    : DashboardHost, IAdminDashboard
 {
     private const string IdentityHeader = "Coord-Identity";
 
@@ -32,7 +34,10 @@ internal sealed class SiloDashboard(ReportSource source, AdminAnswers answers, I
         ("grid", context => ReadGridAsync(TreeOf(context))),
     ];
 
-    /// <summary>Adds the routes.</summary>
+    /// <summary>Makes the dashboard of a gateway whose replica has that tree.</summary>
+    public static IAdminDashboard.Factory Of(ITreeReader tree) => (source, answers, frontend) =>
+        new SiloDashboard(source, answers, tree, new(frontend, source.Budgets, source.Options.MaxFrameBytes));
+
     public void Map(IEndpointRouteBuilder routes)
     {
         var endpoints = new DashboardEndpoints(this);
@@ -60,10 +65,9 @@ internal sealed class SiloDashboard(ReportSource source, AdminAnswers answers, I
             ? base.SendAsync(context, name, compose)
             : answers.SendListAsync(context, name, compose);
 
-    public override async Task<IEnumerable<HealthProblem>> FindProblemsAsync() =>
-        (await SiloReading.TakeAsync(source)).Report.Problems;
+    public override async Task<string?> WhyRefusedAsync() =>
+        Health.WhyRefused((await SiloReading.TakeAsync(source)).Report.Problems);
 
-    /// <summary>Records the charts until it is cancelled, whether a page is open or not.</summary>
     public async Task RecordAsync(CancellationToken cancellationToken)
     {
         using var timer = new PeriodicTimer(ChartHistory.Period);

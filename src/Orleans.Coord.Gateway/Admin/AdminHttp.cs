@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 
-namespace Orleans.Coord.Diagnostics;
+namespace Orleans.Coord.Gateway;
 
 /// <summary>The forms of the answers of the admin port and the dashboard.</summary>
 internal static class AdminHttp

@@ -1,23 +1,22 @@
 using Orleans.Coord.Jute;
 
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Runtime.Dashboard;
 
 /// <summary>A caller that reads the tree without a session.</summary>
 /// <param name="Address">Its IP address, which is an identity too.</param>
 /// <param name="Scheme"><c>digest</c>; or <c>ip</c> for a caller that shows only its address.</param>
 /// <param name="Credentials"><c>user:password</c>; empty for the scheme <c>ip</c>.</param>
-public sealed record TreeCaller(string Address, string Scheme, string Credentials);
+internal sealed record TreeCaller(string Address, string Scheme, string Credentials);
 
 /// <summary>The result of a read.</summary>
 /// <param name="Code">Its code; <c>NoAuth</c> if the znode's list does not let the caller read.</param>
 /// <param name="Body">The reply's body, as a client would get it; empty if the code is an error.</param>
-public sealed record TreeReply(CoordErrorCode Code, ReadOnlyMemory<byte> Body);
+internal sealed record TreeReply(CoordErrorCode Code, ReadOnlyMemory<byte> Body);
 
 /// <summary>
-/// Reads znodes for the dashboard on behalf of a caller. Their access control lists decide what it may see. The host
-/// implements this.
+/// Reads znodes for the dashboard on behalf of a caller. Their access control lists decide what it may see.
 /// </summary>
-public interface ITreeReader
+internal interface ITreeReader
 {
     /// <summary>Reads some znodes at one moment.</summary>
     /// <param name="caller">The caller.</param>

@@ -1,7 +1,9 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
+using Orleans.Coord.Diagnostics;
+using Orleans.Coord.Gateway;
 
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Runtime.Dashboard;
 
 /// <summary>The ensemble at a glance.</summary>
 internal static class DashboardOverview

@@ -1,9 +1,11 @@
 using System.Net;
 using System.Text;
+using Orleans.Coord.Diagnostics;
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 
-namespace Orleans.Coord.Gateway;
+namespace Orleans.Coord.Runtime.Dashboard;
 
 /// <summary>
 /// Changes one znode as a client would, in a session that ends right after the change. So access control lists, quotas

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 
-namespace Orleans.Coord.Diagnostics;
+namespace Orleans.Coord.Gateway;
 
 /// <summary>How bad a finding is. The numbers are the values of the metric <c>coord_health</c>.</summary>
 internal enum Severity

@@ -62,7 +62,7 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     {
         if (_hostStops is { } all)
         {
-            await all.CancelAsync().ConfigureAwait(false);
+            await TokenThreads.CancelAsync(all).ConfigureAwait(false);
             await (ExecuteTask ?? Task.CompletedTask).WaitAsync(cancellationToken)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
@@ -76,7 +76,8 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
         _log = source.LoggerFactory?.CreateLogger(GetType()) ?? _log;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
         // Each service's callbacks get a thread of their own, so that one that blocks delays no other service.
-        using CancellationTokenRegistration link = _hostStops?.Token.Register(() => _ = stop.CancelAsync()) ?? default;
+        using CancellationTokenRegistration link =
+            _hostStops?.Token.Register(() => _ = TokenThreads.CancelAsync(stop)) ?? default;
         TimeProvider clock = source.Options.TimeProvider;
         var pace = new TermPace();
         try

@@ -133,7 +133,8 @@ public sealed class StarvationTests
         await using CoordClient client = server.NewClient();
         using FakeConnection connection = await server.WelcomeAsync(timeoutMs: 6_000);
         await client.WaitForConnectedAsync().Soon();
-        using CancellationTokenSource linked = client.LinkSessionLost();
+        using CancellationTokenSource own = client.LinkSessionLost();
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(own.Token);
         WhileStarved(() =>
         {
             Assert.True(SpinWait.SpinUntil(() => client.SessionLost.IsCancellationRequested, Eventually.Patience));
@@ -141,6 +142,48 @@ public sealed class StarvationTests
         });
         using CancellationTokenSource late = client.LinkSessionLost();
         Assert.True(late.IsCancellationRequested);
+    }
+
+    [Fact]
+    public void A_starved_thread_pool_does_not_delay_a_time_limit()
+    {
+        using var time = new CancellationTokenSource();
+        using var linked = CancellationTokenSource.CreateLinkedTokenSource(time.Token);
+        WhileStarved(() =>
+        {
+            using IDisposable alarm = TokenThreads.CancelAfter(time, TimeSpan.FromSeconds(0.05), TimeProvider.System);
+            Assert.True(linked.Token.WaitHandle.WaitOne(Eventually.Patience));
+        });
+    }
+
+    [Fact]
+    public async Task Callbacks_that_block_or_throw_delay_no_other_token()
+    {
+        using var release = new ManualResetEventSlim();
+        using var told = new CountdownEvent(10_000);
+        CancellationTokenSource[] sources = [.. Enumerable.Range(0, 10_000).Select(Source)];
+        Task callbacks = Task.CompletedTask;
+        WhileStarved(() =>
+        {
+            callbacks = TokenThreads.CancelAsync(sources);
+            Assert.All(sources, static source => Assert.True(source.IsCancellationRequested));
+            Assert.True(told.Wait(Eventually.Patience));
+        });
+        Assert.False(callbacks.IsCompleted);
+        release.Set();
+        await callbacks.Soon();
+
+        CancellationTokenSource Source(int number)
+        {
+            var source = new CancellationTokenSource();
+            source.Token.Register(() =>
+            {
+                told.Signal();
+                release.Wait(number % 500 == 0 ? Timeout.Infinite : 0);
+                ArgumentOutOfRangeException.ThrowIfEqual(number, 1);
+            });
+            return source;
+        }
     }
 
     [Fact]

@@ -240,7 +240,8 @@ internal sealed partial class JobRunner(
     private async Task WorkAsync(Run run, CancellationToken lost)
     {
         TimeSpan? timeout = job.Options.Timeout;
-        using var time = new CancellationTokenSource(timeout ?? Timeout.InfiniteTimeSpan, _clock);
+        using var time = new CancellationTokenSource();
+        using IDisposable? alarm = timeout is { } limit ? TokenThreads.CancelAfter(time, limit, _clock) : null;
         using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, time.Token);
         using ITimer overrun = _clock.CreateTimer(
             _ => LogOverrun(job.Name, run.ScheduledFor, timeout), null,

@@ -394,7 +394,8 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
 
     /// <summary>
     /// Cancelled when the session is lost or closed. This happens at most one time-out after the last answered
-    /// heartbeat was sent, so before the server gives anybody else what the session held.
+    /// heartbeat was sent, so before the server gives anybody else what the session held. Its callbacks run on a thread
+    /// of the client's own, so a blocked thread pool delays neither them nor the tokens that are linked to this one.
     /// </summary>
     CancellationToken SessionLost { get; }
 
@@ -447,7 +448,7 @@ public interface ICoordClient : IAsyncDisposable, IDisposable
 
     /// <summary>
     /// Creates a source that is cancelled at the same moment as <see cref="SessionLost"/>. A linked source could be
-    /// cancelled later, because a starved thread pool delays its callback. You may cancel the source earlier, and you
+    /// cancelled later, because it waits for that token's other callbacks. You may cancel the source earlier, and you
     /// must dispose it.
     /// </summary>
     CancellationTokenSource LinkSessionLost();

@@ -1,21 +1,22 @@
 namespace Orleans.Coord.Client;
 
 /// <summary>
-/// Cancellation sources that are cancelled with the session, and at once. A source linked to the session's token would
-/// depend on a callback, which a starved thread pool runs late.
+/// Cancellation sources that are cancelled with the session. A source linked to the session's token would be one of that
+/// token's callbacks, and would wait for any other that blocks.
 /// </summary>
 /// <param name="session">The source of the session's own token, which is cancelled first.</param>
 internal sealed class LostSources(CancellationTokenSource session)
 {
     private readonly Lock _gate = new();
-    private readonly HashSet<CancellationTokenSource> _sources = [];
+    private readonly HashSet<Source> _sources = [];
+    private long _made;
     private bool _ended;
 
     public CancellationToken Token { get; } = session.Token;
 
     public CancellationTokenSource New()
     {
-        var source = new Source(this);
+        var source = new Source(this, Interlocked.Increment(ref _made));
         lock (_gate)
         {
             if (_ended)
@@ -31,19 +32,22 @@ internal sealed class LostSources(CancellationTokenSource session)
         return source;
     }
 
-    /// <summary>Cancels all tokens now. Their callbacks run on other threads, and the task waits for them.</summary>
+    /// <summary>Cancels all tokens now. The task waits for the callbacks of those that this call cancels.</summary>
     public Task CancelAllAsync()
     {
+        CancellationTokenSource[] all;
         lock (_gate)
         {
             _ended = true;
-            Task[] callbacks = [session.CancelAsync(), .. _sources.Select(static source => source.CancelAsync())];
-            _sources.Clear();
-            return Task.WhenAll(callbacks);
+            // A work's source is newer than that of its handle, and follows that too. It comes first, so that its
+            // callbacks do not run among those of the handle's token.
+            all = [session, .. _sources.OrderByDescending(static source => source.Number)];
         }
+
+        return TokenThreads.CancelAsync(all);
     }
 
-    private void Remove(CancellationTokenSource source)
+    private void Remove(Source source)
     {
         lock (_gate)
         {
@@ -51,8 +55,10 @@ internal sealed class LostSources(CancellationTokenSource session)
         }
     }
 
-    private sealed class Source(LostSources owner) : CancellationTokenSource
+    private sealed class Source(LostSources owner, long number) : CancellationTokenSource
     {
+        public long Number => number;
+
         protected override void Dispose(bool disposing)
         {
             if (disposing)

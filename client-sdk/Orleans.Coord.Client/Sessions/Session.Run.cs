@@ -73,6 +73,8 @@ internal sealed partial class Session
             _repeats.Fail();
             if (_end is { IsUnclosed: true })
             {
+                // The goodbye passes the session's locks on, so the tokens that are linked to ours come first.
+                _holdersTold.Task.Result.Wait(Options.CloseTimeout);
                 new Goodbye(Options, _dialer, Credentials, _log).Say(_welcome, _leave.Token);
             }
         }

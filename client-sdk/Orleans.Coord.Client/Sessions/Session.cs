@@ -23,6 +23,7 @@ internal sealed partial class Session
     private readonly Deadlines _deadlines;
     private readonly ILogger _log;
     private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource<Task> _holdersTold = new();
     private readonly Lazy<Task> _closeOnServer;
     private Ending? _end;
     private volatile Connection? _connection;
@@ -178,7 +179,7 @@ internal sealed partial class Session
         }
 
         // Does not wait for the callbacks, because this may be the heartbeat thread.
-        _ = LostSources.CancelAllAsync();
+        _holdersTold.SetResult(LostSources.CancelAllAsync());
         // After the tokens, so that code that waited for the state finds them cancelled.
         State.TrySet(ending.State);
         _ = _stop.CancelAsync();

@@ -17,6 +17,7 @@ internal sealed class HeldZnode : CoordHandle
     private readonly CancellationToken _revokedToken;
     private readonly ITimer? _watchLater;
     private int _isWatched;
+    private volatile CancellationTokenSource? _released;
     private LineFront? _front;
     private volatile CoordException? _refusal;
     private Task? _release;
@@ -142,6 +143,7 @@ internal sealed class HeldZnode : CoordHandle
     {
         Hold?.End(isLost: !IsHeld);
         _watchLater?.Dispose();
+        _released?.Cancel();
         lock (_gate)
         {
             return _release ??= ReleaseOnceAsync(delete);
@@ -196,11 +198,12 @@ internal sealed class HeldZnode : CoordHandle
 
     private async Task WatchAsync()
     {
+        CancellationToken released = (_released = new()).Token;
         try
         {
             while (!IsReleased)
             {
-                (ZnodeData? node, Task? changed) = await ReadAsync(Lost).ConfigureAwait(false);
+                (ZnodeData? node, Task<WatchEvent>? changed) = await ReadAsync(Lost).ConfigureAwait(false);
                 // Another member may have taken over the name before the watch was set.
                 if (node?.Stat.Czxid != FencingToken)
                 {
@@ -212,6 +215,11 @@ internal sealed class HeldZnode : CoordHandle
                     Cancel(_revoked);
                 }
 
+                // This loop needs the thread pool, so a delete by somebody else is told on a thread of its own.
+                _ = changed?.ContinueWith(
+                    CancelIfDeleted, released,
+                    TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.LongRunning,
+                    TaskScheduler.Default);
                 await (changed ?? Task.Delay(Refusals.Pause)).WaitAsync(Lost).ConfigureAwait(false);
             }
         }
@@ -225,8 +233,16 @@ internal sealed class HeldZnode : CoordHandle
         Cancel(_lost);
     }
 
+    private void CancelIfDeleted(Task<WatchEvent> changed)
+    {
+        if (changed.Result.Kind == WatchEventKind.Deleted)
+        {
+            Cancel(_lost);
+        }
+    }
+
     // Sets a watch if the server has room for one. A lack of room says nothing about the znode.
-    private async Task<(ZnodeData? Node, Task? Changed)> ReadAsync(CancellationToken cancellationToken)
+    private async Task<(ZnodeData? Node, Task<WatchEvent>? Changed)> ReadAsync(CancellationToken cancellationToken)
     {
         try
         {
@@ -245,7 +261,7 @@ internal sealed class HeldZnode : CoordHandle
         {
             if (_release is null)
             {
-                _ = source.CancelAsync();
+                _ = TokenThreads.CancelAsync(source);
             }
         }
     }

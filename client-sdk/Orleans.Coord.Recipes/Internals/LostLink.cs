@@ -2,8 +2,7 @@ namespace Orleans.Coord.Recipes;
 
 /// <summary>
 /// A token that is cancelled with the session or with other tokens. If the session is lost, it is cancelled at once. A
-/// linked source would depend on a callback, which a starved thread pool runs late. By then another session could hold
-/// the same lock.
+/// linked source would wait for the other callbacks of the token that it follows, and one of them may block.
 /// </summary>
 internal sealed class LostLink : IDisposable
 {

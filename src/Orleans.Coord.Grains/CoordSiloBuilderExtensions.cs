@@ -65,7 +65,7 @@ public static class CoordSiloBuilderExtensions
         silo.Configure<ClusterMembershipOptions>(options =>
         {
             MembershipTimings.Set(options);
-            options.MaxProbeTimeout = options.ProbeTimeout;
+            MembershipTimings.LimitProbes(options);
             options.DeathVoteExpirationTimeout = TimeSpan.FromSeconds(30);
         });
         // Nothing here is placed by load, so silos need not tell each other about it every second.

@@ -12,13 +12,9 @@ internal sealed class StoredGatewayList(ISiloTableStore store) : IGatewayListPro
 
     public Task InitializeGatewayListProvider() => Task.CompletedTask;
 
-    public Task InitializeGatewayListProviderAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task<IList<Uri>> GetGateways() => GetGatewaysAsync(CancellationToken.None);
-
-    public async Task<IList<Uri>> GetGatewaysAsync(CancellationToken cancellationToken)
+    public async Task<IList<Uri>> GetGateways()
     {
-        SiloTable table = await store.ReadAsync().WaitAsync(cancellationToken);
+        SiloTable table = await store.ReadAsync();
         return [.. table.Silos
             .Where(row => row.Status == SiloStatus.Active && row.GatewayPort > 0)
             .Select(row =>

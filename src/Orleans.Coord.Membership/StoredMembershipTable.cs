@@ -9,9 +9,9 @@ namespace Orleans.Coord.Grains.Clustering;
 /// <param name="store">The table.</param>
 /// <param name="self">The silo that uses it; null for other callers.</param>
 internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDetails? self = null)
-    : MembershipTableBase
+    : IMembershipTable
 {
-    public override async Task InitializeMembershipTable(bool tryInitTableVersion)
+    public async Task InitializeMembershipTable(bool tryInitTableVersion)
     {
         await store.InitializeAsync();
         if (self is not null)
@@ -23,21 +23,21 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
         }
     }
 
-    public override async Task<MembershipTableData> ReadRow(SiloAddress key)
+    public async Task<MembershipTableData> ReadRow(SiloAddress key)
     {
         SiloTable table = await store.ReadAsync();
         await store.ReadHeartbeatsAsync(table);
         return Find(table, key) is { } row ? new(ToEntry(row), VersionOf(table)) : new(VersionOf(table));
     }
 
-    public override async Task<MembershipTableData> ReadAll()
+    public async Task<MembershipTableData> ReadAll()
     {
         SiloTable table = await store.ReadAsync();
         await store.ReadHeartbeatsAsync(table);
         return new MembershipTableData([.. table.Silos.Select(ToEntry)], VersionOf(table));
     }
 
-    public override Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) => store.ChangeAsync(table =>
+    public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) => store.ChangeAsync(table =>
     {
         if (!IsCurrent(table, tableVersion) || Find(table, entry.SiloAddress) is not null)
         {
@@ -50,7 +50,7 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
         return true;
     });
 
-    public override Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+    public Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
         store.ChangeAsync(table =>
         {
             if (!IsCurrent(table, tableVersion) || Find(table, entry.SiloAddress) is not { } row || EtagOf(row) != etag)
@@ -63,7 +63,7 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
             return true;
         });
 
-    public override async Task UpdateIAmAlive(MembershipEntry entry)
+    public async Task UpdateIAmAlive(MembershipEntry entry)
     {
         if (await store.TryWriteHeartbeatAsync(entry.SiloAddress.ToParsableString(), entry.IAmAliveTime))
         {
@@ -82,10 +82,10 @@ internal sealed class StoredMembershipTable(ISiloTableStore store, ILocalSiloDet
         });
     }
 
-    public override Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => store.ChangeAsync(
+    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => store.ChangeAsync(
         table => table.Silos.RemoveAll(row => row.HasEnded(DateTime.UtcNow) && row.LastUpdate() < beforeDate) > 0);
 
-    public override Task DeleteMembershipTableEntries(string clusterId) => store.ChangeAsync(table =>
+    public Task DeleteMembershipTableEntries(string clusterId) => store.ChangeAsync(table =>
     {
         // The store has the table of this silo's cluster only.
         if (self is not null && clusterId != self.ClusterId)

@@ -35,8 +35,9 @@ internal sealed class JobSchedule
         {
             _cron = CronExpression.Parse(Text, fields.Length == 6 ? CronFormat.IncludeSeconds : CronFormat.Standard);
         }
-        catch (Exception e) when (e is FormatException or ArgumentException or MissingSeedException)
+        catch (Exception e)
         {
+            // The types of these exceptions differ between the versions of Cronos.
             throw Invalid(
                 name, $"'{cron}' is not a cron expression with five fields, or six with seconds first. {e.Message}");
         }

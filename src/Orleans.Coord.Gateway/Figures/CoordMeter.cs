@@ -38,14 +38,8 @@ public static class CoordMeter
     /// <summary>From the start of a snapshot until it is durable.</summary>
     public static Histogram<double> Snapshot { get; } = Make("snapshot", "Time of a snapshot until it is durable");
 
-#if NET9_0_OR_GREATER
     // Without advice, OpenTelemetry's first bucket ends at five seconds.
     private static Histogram<double> Make(string what, string description) => _meter.CreateHistogram<double>(
         $"orleans.coord.{what}.duration", "s", description, tags: null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = LatencyHistogram.Bounds });
-#else
-    // .NET 8 has no such advice.
-    private static Histogram<double> Make(string what, string description) =>
-        _meter.CreateHistogram<double>($"orleans.coord.{what}.duration", "s", description);
-#endif
 }

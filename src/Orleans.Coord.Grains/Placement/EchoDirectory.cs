@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Orleans.GrainDirectory;
 using Orleans.Metadata;
 using Orleans.Runtime.GrainDirectory;
@@ -20,9 +19,9 @@ internal sealed class EchoDirectory(MemberHomes homes) : IGrainDirectory, IGrain
     /// could then not call them.
     /// </summary>
     public bool TryResolveGrainDirectory(
-        GrainType grainType, GrainProperties? properties, [NotNullWhen(true)] out IGrainDirectory? grainDirectory)
+        GrainType grainType, GrainProperties? properties, out IGrainDirectory grainDirectory)
     {
-        grainDirectory = MemberHomes.Covers(grainType) ? this : null;
+        grainDirectory = MemberHomes.Covers(grainType) ? this : null!;
         return grainDirectory is not null;
     }
 

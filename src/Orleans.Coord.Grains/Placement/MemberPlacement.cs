@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Owner;
@@ -26,9 +25,9 @@ internal sealed class MemberPlacement : PlacementStrategy;
 internal sealed class MemberPlacementResolver : IPlacementStrategyResolver
 {
     public bool TryResolvePlacementStrategy(
-        GrainType grainType, GrainProperties? properties, [MaybeNullWhen(false)] out PlacementStrategy result)
+        GrainType grainType, GrainProperties? properties, out PlacementStrategy result)
     {
-        result = MemberHomes.Covers(grainType) ? new MemberPlacement() : null;
+        result = MemberHomes.Covers(grainType) ? new MemberPlacement() : null!;
         return result is not null;
     }
 }

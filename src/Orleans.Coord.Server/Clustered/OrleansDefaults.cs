@@ -13,22 +13,18 @@ namespace Orleans.Coord.Server.Clustered;
 /// </summary>
 internal static class OrleansDefaults
 {
-    private static readonly TimeSpan _probe = MembershipTimings.Probe;
-
     /// <summary>Declares a silo dead after about eight seconds, as the program does.</summary>
     public static void AddMembershipTimings(IServiceCollection services)
     {
         Add<ClusterMembershipOptions>(services, MembershipTimings.Set);
         Add<ConnectionOptions>(services, MembershipTimings.Set);
 
-        // Orleans stretches a probe up to four times, unless it has a maximum. Ours would contradict the application's
-        // own time-out or minimum, so it applies only if the application has left all three alone.
+        // This comes last, because the application may set the probes itself.
         services.PostConfigure<ClusterMembershipOptions>(static options =>
         {
-            if (options.ProbeTimeout == _probe && options.MaxProbeTimeout == 4 * _probe
-                && options.MinProbeTimeout <= _probe)
+            if (MembershipTimings.HasDefaultProbes(options))
             {
-                options.MaxProbeTimeout = _probe;
+                MembershipTimings.LimitProbes(options);
             }
         });
     }

@@ -16,8 +16,7 @@ namespace Orleans.Coord.Server.Owner;
 /// <param name="others">The provider's own serializer, which keeps all other states.</param>
 internal sealed class RecordSerializer(IGrainStorageSerializer others) : IGrainStorageSerializer
 {
-    private readonly bool _isOrleans = others is JsonGrainStorageSerializer or OrleansGrainStorageSerializer
-        or SystemTextJsonGrainStorageSerializer;
+    private readonly bool _isOrleans = others.GetType().Assembly == typeof(JsonGrainStorageSerializer).Assembly;
 
     /// <summary>Puts this in front of a provider's serializer, whichever type its options have.</summary>
     public static void Register(IServiceCollection services, string provider) => services

@@ -20,7 +20,7 @@ namespace Orleans.Coord.Server.Clustered;
 /// <param name="logger">Learns which silos are slow.</param>
 internal sealed partial class LivenessTable(
     IMembershipTable stored, Liveness liveness, Func<MembershipEntry, ReplicaId?> memberOf,
-    Func<ReplicaId, bool> hears, TimeProvider time, ILogger logger) : MembershipTableBase
+    Func<ReplicaId, bool> hears, TimeProvider time, ILogger logger) : IMembershipTable
 {
     // Longer than an election, because the leader may be stopping too.
     private static readonly TimeSpan _lastWords = TimeSpan.FromSeconds(3);
@@ -78,24 +78,24 @@ internal sealed partial class LivenessTable(
     /// </summary>
     public async Task DeclareEndedAsync(CancellationToken cancelled)
     {
-        await InitializeMembershipTableAsync(tryInitTableVersion: true, cancelled);
-        while (await stored.ReadAllAsync(cancelled) is var silos
+        await InitializeMembershipTable(tryInitTableVersion: true).WaitAsync(cancelled);
+        while (await stored.ReadAll().WaitAsync(cancelled) is var silos
             && silos.Members.FirstOrDefault(row => HasEndedHere(row.Item1)) is var (silo, etag))
         {
             // If another silo has changed the table in the meantime, the next round reads what it wrote.
             silo.Status = SiloStatus.Dead;
-            await stored.UpdateRowAsync(silo, etag, silos.Version.Next(), cancelled);
+            await stored.UpdateRow(silo, etag, silos.Version.Next()).WaitAsync(cancelled);
         }
     }
 
-    public override async Task InitializeMembershipTable(bool tryInitTableVersion)
+    public async Task InitializeMembershipTable(bool tryInitTableVersion)
     {
         while (true)
         {
             await (Group?.UntilServed() ?? Task.CompletedTask);
             try
             {
-                await stored.InitializeMembershipTableAsync(tryInitTableVersion, Group?.Stopping ?? default);
+                await stored.InitializeMembershipTable(tryInitTableVersion).WaitAsync(Group?.Stopping ?? default);
                 return;
             }
             catch (Exception e) when (Group is { Stopping.IsCancellationRequested: false }
@@ -107,10 +107,10 @@ internal sealed partial class LivenessTable(
         }
     }
 
-    public override async Task<MembershipTableData> ReadAll()
+    public async Task<MembershipTableData> ReadAll()
     {
         (bool hadRow, MembershipTableData before) = (_hasRow, _last);
-        MembershipTableData table = _last = await CallAsync(() => stored.ReadAllAsync(), before);
+        MembershipTableData table = _last = await CallAsync(stored.ReadAll, before);
         if (hadRow && table != before && table.TryGet(Self) is null)
         {
             Lost?.Invoke("The table of silos has lost its row.");
@@ -125,35 +125,33 @@ internal sealed partial class LivenessTable(
     }
 
     // A silo inserts only its own row.
-    public override async Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion)
+    public async Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion)
     {
-        bool isInserted = await stored.InsertRowAsync(entry, tableVersion);
+        bool isInserted = await stored.InsertRow(entry, tableVersion);
         _hasRow |= isInserted;
         return isInserted;
     }
 
     // A silo changes another one's row only to vote against it, or to declare it dead. An earlier silo at its own
     // address has ended for sure. Orleans repeats a failed update for minutes, so a silo that leaves pretends success.
-    public override async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
+    public async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
         (entry.SiloAddress.Endpoint.Equals(Self.Endpoint) || MayVote(entry.SiloAddress)) && await CallAsync(
-            () => stored.UpdateRowAsync(entry, etag, tableVersion),
+            () => stored.UpdateRow(entry, etag, tableVersion),
             instead: entry.Status.IsTerminating() && entry.SiloAddress.Equals(Self));
 
-    public override Task UpdateIAmAlive(MembershipEntry entry) => CallAsync(
+    public Task UpdateIAmAlive(MembershipEntry entry) => CallAsync(
         async () =>
         {
-            await stored.UpdateIAmAliveAsync(entry);
+            await stored.UpdateIAmAlive(entry);
             return true;
         },
         instead: true);
 
-    public override Task<MembershipTableData> ReadRow(SiloAddress key) => stored.ReadRowAsync(key);
+    public Task<MembershipTableData> ReadRow(SiloAddress key) => stored.ReadRow(key);
 
-    public override Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) =>
-        stored.CleanupDefunctSiloEntriesAsync(beforeDate);
+    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => stored.CleanupDefunctSiloEntries(beforeDate);
 
-    public override Task DeleteMembershipTableEntries(string clusterId) =>
-        stored.DeleteMembershipTableEntriesAsync(clusterId);
+    public Task DeleteMembershipTableEntries(string clusterId) => stored.DeleteMembershipTableEntries(clusterId);
 
     // A free port alone proves nothing. Some machines can bind any address, and each has its own loopback.
     private bool HasEndedHere(MembershipEntry silo)

@@ -189,13 +189,9 @@ internal sealed partial class RootGroupClustering(
         [Obsolete("Orleans no longer asks.")]
         public bool IsUpdatable => true;
 
-        public Task InitializeGatewayListProvider() => InitializeGatewayListProviderAsync(CancellationToken.None);
-
-        public Task<IList<Uri>> GetGateways() => GetGatewaysAsync(CancellationToken.None);
-
-        public async Task InitializeGatewayListProviderAsync(CancellationToken cancellationToken)
+        public async Task InitializeGatewayListProvider()
         {
-            MemberAnswer[] answers = await ask().WaitAsync(cancellationToken);
+            MemberAnswer[] answers = await ask();
             if (!answers.Any(static one => one.Member?.Config.Length > 0))
             {
                 // Orleans' retry filters know this exception.
@@ -204,11 +200,11 @@ internal sealed partial class RootGroupClustering(
             }
         }
 
-        public async Task<IList<Uri>> GetGatewaysAsync(CancellationToken cancellationToken)
+        public async Task<IList<Uri>> GetGateways()
         {
             try
             {
-                return await stored.GetGatewaysAsync(cancellationToken);
+                return await stored.GetGateways();
             }
             catch (CoordException e) when (e.Code == CoordErrorCode.NoNode)
             {

@@ -52,6 +52,9 @@ public sealed record PeerTransportOptions
     /// </summary>
     public Func<Socket, NetworkStream> OpenStream { get; init; } = static socket => new(socket, ownsSocket: true);
 
+    /// <summary>Goes on reading a busy link on another thread. A host that must not need the pool sets this.</summary>
+    public Action<IThreadPoolWorkItem> Defer { get; init; } = ToPool;
+
     /// <summary>
     /// The other members' addresses at the start, until <see cref="TcpPeerTransport.SetPeers"/> gives others. Each
     /// attempt to connect looks the names up again.
@@ -133,6 +136,8 @@ public sealed record PeerTransportOptions
     public TimeSpan GuestTimeout { get; init; } = TimeSpan.FromSeconds(60);
 
     internal int SilentTicks => Math.Max(2, (int)Math.Ceiling(SilenceTimeout / HeartbeatInterval));
+
+    internal static void ToPool(IThreadPoolWorkItem work) => ThreadPool.UnsafeQueueUserWorkItem(work, false);
 
     internal void Validate()
     {

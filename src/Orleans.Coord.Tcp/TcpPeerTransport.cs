@@ -76,7 +76,8 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
         }
 
         _accepting = Task.Run(() => AcceptAsync(_listener, _incoming), CancellationToken.None);
-        _ticking = TickAsync(_incoming);
+        _ticking = Task.Factory.StartNew(
+            () => Tick(_incoming), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
     /// <inheritdoc/>
@@ -228,34 +229,27 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
         return accuser;
     }
 
-    // One timer serves all links. A tick that comes late, because this process was paused, counts once.
-    private async Task TickAsync(IncomingLinks incoming)
+    // One thread serves all links, so that they stay up while the application blocks the thread pool. A tick that comes
+    // late, because this process was paused, counts once.
+    private void Tick(IncomingLinks incoming)
     {
         long second = Environment.TickCount64;
         ReplicaId accuser = ReportAccuser(before: ReplicaId.None);
-        try
+        while (!_stopping.Token.WaitHandle.WaitOne(Beat.Until(_context.Options.HeartbeatInterval)))
         {
-            while (true)
+            foreach (OutgoingLink link in _outgoing)
             {
-                await Task.Delay(Beat.Until(_context.Options.HeartbeatInterval), _stopping.Token);
-                foreach (OutgoingLink link in _outgoing)
-                {
-                    link.Tick();
-                }
-
-                incoming.Tick();
-                accuser = ReportAccuser(accuser);
-                if (Environment.TickCount64 - second >= 1000)
-                {
-                    second = Environment.TickCount64;
-                    _context.Options.Tls?.Look();
-                    DropGuests();
-                }
+                link.Tick();
             }
-        }
-        catch (OperationCanceledException)
-        {
-            // The transport stops.
+
+            incoming.Tick();
+            accuser = ReportAccuser(accuser);
+            if (Environment.TickCount64 - second >= 1000)
+            {
+                second = Environment.TickCount64;
+                _context.Options.Tls?.Look();
+                DropGuests();
+            }
         }
     }
 }

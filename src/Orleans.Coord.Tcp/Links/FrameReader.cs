@@ -26,6 +26,9 @@ internal sealed class FrameReader(
     private int _end;
     private int _readsInARow;
 
+    /// <inheritdoc cref="PeerTransportOptions.Defer"/>
+    public Action<IThreadPoolWorkItem> Defer { get; init; } = PeerTransportOptions.ToPool;
+
     /// <summary>Reads until the other side ends the stream.</summary>
     /// <exception cref="InvalidDataException">The bytes are not a frame, or the frame is too large or
     /// damaged.</exception>
@@ -132,7 +135,9 @@ internal sealed class FrameReader(
         if (_readsInARow == MostReadsInARow)
         {
             _readsInARow = 0;
-            await Task.Yield();
+            var pause = new Pause();
+            Defer(pause);
+            await pause.Task;
         }
 
         ValueTask<int> read = stream.ReadAsync(destination);
@@ -145,5 +150,10 @@ internal sealed class FrameReader(
         }
 
         return count;
+    }
+
+    private sealed class Pause : TaskCompletionSource, IThreadPoolWorkItem
+    {
+        public void Execute() => SetResult();
     }
 }

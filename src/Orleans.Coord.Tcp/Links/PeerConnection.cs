@@ -17,6 +17,7 @@ internal sealed class PeerConnection : IFrameSink
     private readonly int _maxSilentTicks;
     private string? _reason;
     private int _silentTicks;
+    private int _unreadBytes;
 
     /// <param name="connection">The connection. This object closes it.</param>
     /// <param name="stream">The same connection, perhaps through TLS.</param>
@@ -37,7 +38,10 @@ internal sealed class PeerConnection : IFrameSink
         _received = received ?? ((_, _) => { });
         _reader = received is null
             ? new FrameReader(stream, HeartbeatBufferBytes, 0, this, counters)
-            : new FrameReader(stream, EnvelopeBufferBytes, options.MaxEnvelopeBytes, this, counters);
+            : new FrameReader(stream, EnvelopeBufferBytes, options.MaxEnvelopeBytes, this, counters)
+            {
+                Defer = options.Defer,
+            };
         Sender = new LinkSender(stream, counters, Close, ShutDown);
     }
 
@@ -94,7 +98,7 @@ internal sealed class PeerConnection : IFrameSink
     /// <summary>Called once in each interval of heartbeats.</summary>
     public void Tick()
     {
-        if (Interlocked.Increment(ref _silentTicks) > _maxSilentTicks)
+        if (Interlocked.Increment(ref _silentTicks) > _maxSilentTicks && !HasMoreUnreadBytes())
         {
             Close("nothing was received for too long");
         }
@@ -120,12 +124,29 @@ internal sealed class PeerConnection : IFrameSink
     /// <inheritdoc/>
     public void Heard()
     {
-        WasHeard = true;
+        (WasHeard, _unreadBytes) = (true, 0);
         Volatile.Write(ref _silentTicks, 0);
     }
 
     /// <inheritdoc/>
     public void Received(byte[] envelope, bool hasMore) => _received(envelope, hasMore);
+
+    // The thread pool reads a dialled link. While the pool is blocked, the other side's heartbeats pile up unread.
+    private bool HasMoreUnreadBytes()
+    {
+        int before = _unreadBytes;
+        try
+        {
+            _unreadBytes = _connection.Socket.Available;
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            return false;
+        }
+
+        Volatile.Write(ref _silentTicks, 0);
+        return _unreadBytes > before;
+    }
 
     // The other side reads what is under way, then the end, and closes.
     private void ShutDown()

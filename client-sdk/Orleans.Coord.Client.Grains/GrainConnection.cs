@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Grains;
 
@@ -14,6 +15,9 @@ internal sealed class GrainConnection : IDisposable
 
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(100);
 
+    // A grain factory does not tell whose it is.
+    private static readonly ConditionalWeakTable<IGrainFactory, IServiceProvider> _silos = [];
+
     private readonly MemoryTransport _client = new();
     private readonly ISessionGrain _grain;
     private readonly CancellationTokenSource _over = new();
@@ -22,7 +26,14 @@ internal sealed class GrainConnection : IDisposable
 
     private GrainConnection(ISessionGrain grain) => _grain = grain;
 
-    /// <summary>Copies a client's options, so that the client connects through grains.</summary>
+    /// <summary>Lets the sessions that are made from a silo's grain factory find its <see cref="IOwnSilo"/>.</summary>
+    public static Task Introduce(IServiceProvider silo)
+    {
+        _silos.AddOrUpdate(silo.GetRequiredService<IGrainFactory>(), silo);
+        return Task.CompletedTask;
+    }
+
+    /// <summary>Copies a client's options, so that it connects to its own silo's replica, or through grains.</summary>
     /// <param name="grains">Those of an Orleans client or a silo.</param>
     /// <param name="options">The client's options.</param>
     /// <param name="services">Those of the same client or silo, if the caller has them.</param>
@@ -36,7 +47,7 @@ internal sealed class GrainConnection : IDisposable
             own.DisconnectGrace == TimeSpan.Zero || services?.GetService<ILocalSiloDetails>() is not null
                 ? null
                 : services?.GetService<GatewayConnections>();
-        own.GrainCallback = async (name, cancellationToken) => Open(
+        own.GrainCallback = async (name, cancellationToken) => SiloOf(grains, services)?.TryConnect(name) ?? Open(
             string.IsNullOrEmpty(name)
                 ? grains.GetGrain<ISessionGrain>(Guid.NewGuid())
                 : await FindAsync(grains, name, cancellationToken).ConfigureAwait(false),
@@ -49,6 +60,9 @@ internal sealed class GrainConnection : IDisposable
         _client.Dispose();
         _over.Dispose();
     }
+
+    private static IOwnSilo? SiloOf(IGrainFactory grains, IServiceProvider? services) =>
+        (_silos.TryGetValue(grains, out IServiceProvider? silo) ? silo : services)?.GetService<IOwnSilo>();
 
     private static async Task<ISessionGrain> FindAsync(
         IGrainFactory grains, string name, CancellationToken cancellationToken)

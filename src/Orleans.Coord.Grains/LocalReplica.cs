@@ -17,6 +17,12 @@ public sealed record LocalReplica(
     /// <summary>Cancelled if it fails or stops before Orleans does. That ends the grains' connections.</summary>
     public CancellationToken Failed { get; init; }
 
+    /// <summary>
+    /// Ends the connections that need no grain; by default <see cref="Failed"/>. Grain calls end when the silo begins
+    /// to stop, but after that its grains release their locks, and Orleans writes to its membership table.
+    /// </summary>
+    internal CancellationToken Stopped { get => field.CanBeCanceled ? field : Failed; init; }
+
     /// <summary>Its <see cref="ReplicaOptions.LargeBuffers"/>. Connections exchange buffers with it.</summary>
     public ArrayPool<byte>? LargeBuffers { get; init; }
 }

@@ -175,6 +175,16 @@ def test_blocked_pool():
         assert cluster.silos[3].says("[458]"), cluster.tails()
 
 
+def test_blocked_holder():
+    """a member keeps its singleton and its grain's lock while its thread pool is blocked"""
+    with Cluster() as cluster:
+        number = singleton_on(cluster, MEMBERS, silos=3)
+        slow = cluster.silos[number]
+        blocked = tell(slow, BLOCKED_SECONDS)
+        slow.wait(lambda: slow.says("the pool runs again"), "the pool to run")
+        cluster.works_on(number, blocked)
+
+
 def test_failed_replica():
     """a member whose replica has failed runs the singleton, with a session at another member"""
     with Cluster() as cluster:

@@ -62,6 +62,7 @@ internal abstract class SiloOrleans(SiloDescription description, LocalReplicas r
         {
             LargeBuffers = LargeBuffers.Shared,
             Failed = _replicaEnds.Token,
+            Stopped = pump.Stopped,
         });
     }
 

@@ -1,10 +1,12 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Client.Grains;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Grid;
 using Orleans.Coord.Server.Owner;
+using Orleans.Coord.Server.Sessions;
 
 namespace Orleans.Coord.Server.Composition;
 
@@ -21,6 +23,8 @@ internal static partial class SiloServices
         Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
         silo.AddCoordGrains(replicas);
+        silo.Services.AddSingleton<IOwnSilo, OwnReplicas>();
+        StartStep.Add(silo, ServiceLifecycleStage.First, static (all, _) => GrainConnection.Introduce(all));
         if (description.GrainStorage is { } store)
         {
             StoreServices.Add(silo, store, description.Settings, loggersOf);

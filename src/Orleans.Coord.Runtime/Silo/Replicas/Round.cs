@@ -67,7 +67,12 @@ internal static class Round
     }
 
     /// <summary>Runs work as one round.</summary>
-    public static void Run(Action work)
+    public static void Run(Action work) => Run(work, aside: false);
+
+    /// <summary>Does the same, but leaves all turns to the replicas' own threads.</summary>
+    public static void RunAside(Action work) => Run(work, aside: true);
+
+    private static void Run(Action work, bool aside)
     {
         Begin();
         try
@@ -76,7 +81,7 @@ internal static class Round
         }
         finally
         {
-            End();
+            End(isFull: aside);
         }
     }
 }

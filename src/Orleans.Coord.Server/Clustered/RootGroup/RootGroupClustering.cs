@@ -6,6 +6,7 @@ using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Runtime.Silo;
+using Orleans.Coord.Server.Sessions;
 using Orleans.Messaging;
 
 namespace Orleans.Coord.Server.Clustered;
@@ -106,7 +107,7 @@ internal sealed partial class RootGroupClustering(
         options.ShuffleServers = !prefersFirst;
         options.OwnServerCallback = server =>
             _own is { } own && server.Port == members[0].Port && server.Host == members[0].Host
-                ? new OwnReplicaTransport(own)
+                ? new OwnReplicaTransport(own, own.Own, holdsKey: true)
                 : null;
         options.DefaultAcl = [new Acl(ofOthers, "world", "anyone")];
         options.Owner = _sessions;

@@ -1,0 +1,97 @@
+using System.Net;
+using Orleans.Coord.Client;
+using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Sessions;
+using Orleans.Coord.Jute;
+using Orleans.Coord.Replication;
+using Orleans.Coord.Runtime.Silo;
+
+namespace Orleans.Coord.Server.Sessions;
+
+/// <summary>
+/// Connects a session of the SDK to a replica in this process. The thread that sends also posts to the replica, so
+/// heartbeats need no thread of the pool.
+/// </summary>
+internal sealed class OwnReplicaTransport : MemoryTransport, IOutputSink
+{
+    private readonly ReplicaConnection _connection;
+    private readonly Action _countOutput;
+    private readonly int _maxFrameBytes;
+    private bool _hasConnected;
+
+    /// <param name="silo">The silo's limits.</param>
+    /// <param name="replica">The replica.</param>
+    /// <param name="holdsKey">
+    /// True for the cluster's own sessions. Those of the application have the rights of any caller of a grain: they
+    /// have no address, and no identity but their credentials.
+    /// </param>
+    public OwnReplicaTransport(LocalReplicas silo, LocalReplica replica, bool holdsKey)
+    {
+        _maxFrameBytes = silo.MaxFrameBytes;
+        _connection = new(replica with { Failed = replica.Stopped }, silo.BudgetsOf(replica), this, silo.Refusals)
+        {
+            RemoteEndPoint = new(holdsKey ? IPAddress.Loopback : IPAddress.None, 0),
+            TransportIdentities = holdsKey ? KeyHolders.Identities : [],
+            IsOfSilo = !holdsKey,
+            // If sessions or watches are short, those of the application do not use up the share of the znode grains.
+            Origin = holdsKey ? IPAddress.Loopback : silo,
+        };
+        _countOutput = _connection.CountOutput;
+    }
+
+    long IOutputSink.UnreadBytes => Incoming.Length;
+
+    public override int Receive(Span<byte> buffer)
+    {
+        int count = base.Receive(buffer);
+        Post(_countOutput);
+        return count;
+    }
+
+    public override void Dispose()
+    {
+        Post(_connection.Abort);
+        base.Dispose();
+    }
+
+    void IOutputSink.Add(ReadOnlySpan<byte> frames) => _ = Incoming.Add(frames.ToArray());
+
+    void IOutputSink.End() => Incoming.End();
+
+    protected override Task Send(byte[] frames)
+    {
+        FrameScan scan = FrameDecoder.Scan(frames, FrameDecoder.MinRequestBytes, _maxFrameBytes);
+        if (scan.Bytes != frames.Length || _connection.IsClosed)
+        {
+            // As at a port, a request that is too large ends the connection.
+            Post(_connection.Abort);
+            return Task.CompletedTask;
+        }
+
+        if (_hasConnected)
+        {
+            Post(() => _connection.Post(frames, scan.Frames));
+        }
+        else
+        {
+            _hasConnected = true;
+            Post(() => _connection.Connect(ConnectRequest.TryRead(frames.AsSpan(FrameDecoder.PrefixBytes))!));
+        }
+
+        return _connection.WaitForRoomAsync();
+    }
+
+    // A post may run a turn, and a turn may wait for the disk. The SDK's own threads must not wait with it, because
+    // they tell the holders of all sessions in this process that a lock is lost.
+    private static void Post(Action post)
+    {
+        if (Thread.CurrentThread.IsThreadPoolThread)
+        {
+            post();
+        }
+        else
+        {
+            Round.RunAside(post);
+        }
+    }
+}

@@ -1,0 +1,67 @@
+using Microsoft.Extensions.Hosting;
+using Orleans.TestingHost;
+
+namespace Application.Tests;
+
+/// <summary>A silo that has the replica talks to it without a grain.</summary>
+public sealed class OwnReplicaTests
+{
+    private int _sessionCalls;
+
+    [Fact]
+    public async Task A_members_sessions_call_no_grain_and_have_no_rights_of_the_key()
+    {
+        await using var cluster = new OwnCluster();
+        IHost member = await cluster.StartAsync(silo => CountSessionCalls(silo.UseCoordCluster(cluster.Member)));
+        CoordClient registered = await member.Services.GetRequiredService<CoordDataSource>().GetAsync();
+        await using CoordClient made = member.Services.GetRequiredService<IGrainFactory>().NewCoordClient();
+
+        await RequireNoRightsAsync(registered, "/registered");
+        await RequireNoRightsAsync(made, "/made");
+        CoordException refusal = await Assert.ThrowsAnyAsync<CoordException>(
+            () => registered.CreateAsync("/zookeeper/orleans/mine"));
+        Assert.Equal(CoordErrorCode.NoAuth, refusal.Code);
+        Assert.Equal(0, _sessionCalls);
+    }
+
+    [Fact]
+    public async Task A_silo_calls_the_session_grain_only_until_it_owns_the_log()
+    {
+        await using var cluster = new StoreCluster(new SharedStore()) { Silo = CountSessionCalls };
+        InProcessSiloHandle first = await cluster.StartAsync();
+        await cluster.OwnerAsync();
+        await RequireNoRightsAsync(await StoreCluster.SourceOf(first).GetAsync(), "/owner");
+        Assert.Equal(0, _sessionCalls);
+
+        InProcessSiloHandle second = await cluster.StartAsync();
+        CoordHandle held = await StoreCluster.SourceOf(second).CreateLock("/held").AcquireAsync().Soon();
+        CoordClient session = await StoreCluster.SourceOf(second).GetAsync();
+        await RequireNoRightsAsync(session, "/other");
+        Assert.NotEqual(0, _sessionCalls);
+
+        await cluster.StopAsync(first);
+        await cluster.OwnerAsync();
+        await session.SyncAsync("/").Soon();
+        int before = _sessionCalls;
+        for (int i = 0; i < 50; i++)
+        {
+            await held.CreateGuardedTransaction().Create($"/guarded-{i}").CommitAsync().Soon();
+        }
+
+        // The last calls of the old connection may come late.
+        Assert.InRange(_sessionCalls - before, 0, 10);
+    }
+
+    private static async Task RequireNoRightsAsync(CoordClient session, string path)
+    {
+        await session.CreateAsync(path, acl: [new Acl(Permissions.All, "ip", "127.0.0.1")]).Soon();
+        CoordException refusal = await Assert.ThrowsAnyAsync<CoordException>(() => session.GetAsync(path));
+        Assert.Equal(CoordErrorCode.NoAuth, refusal.Code);
+    }
+
+    private void CountSessionCalls(ISiloBuilder silo) => silo.AddOutgoingGrainCallFilter(context =>
+    {
+        Interlocked.Add(ref _sessionCalls, $"{context.TargetId.Type}" == "coord.session" ? 1 : 0);
+        return context.Invoke();
+    });
+}

@@ -1,8 +1,8 @@
 // A silo of an application with UseCoordCluster. It uses grain states, a reminder, a singleton, a job and a lock, and
 // prints each thing that was acknowledged. tests/Orleans.Coord.Chaos starts it, disturbs it, and checks what it prints.
-// With outside=SERVERS it is no such silo, but runs the holders on the silos' ports.
+// With outside=SERVERS it is no such silo, but runs the holders on the silos' ports. With worker=SERVERS it is an
+// application without Orleans.
 using System.Diagnostics;
-using System.Runtime.InteropServices;
 using ChaosApplication;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,6 +16,13 @@ IConfiguration arguments = new ConfigurationBuilder().AddCommandLine(args).Build
 if (arguments["outside"] is { } servers)
 {
     await Holders.RunOutsideAsync(servers.Split(','), arguments.GetValue<int>("silos"));
+    return;
+}
+
+using IDisposable? blocker = Mishaps.BlockPoolOnSignal(arguments);
+if (arguments["worker"] is { } silos)
+{
+    await Holders.RunWorkerAsync(silos.Split(','), arguments);
     return;
 }
 
@@ -47,9 +54,10 @@ builder.Services.AddCoordJob<Tick>("* * * * * *");
 bool hasHolders = given.GetValue<bool>("holders");
 if (hasHolders)
 {
-    builder.UseOrleans(Holders.AddInside);
+    builder.UseOrleans(silo => Holders.AddInside(silo, given["silo"]!));
 }
 
+builder.Services.AddFailingStart(given);
 using IHost host = builder.Build();
 await host.StartAsync();
 Console.WriteLine("ready");
@@ -58,9 +66,6 @@ CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLi
 _ = Holders.RunWithSharedSessionAsync(host.Services.GetRequiredService<CoordDataSource>(), given["silo"]!, stopping);
 _ = hasHolders ? Holders.RunInsideAsync(builder.Services, host.Services, given["silo"]!, stopping) : null;
 _ = Census.RunAsync(host.Services.GetRequiredService<IClusterMembershipService>(), stopping);
-using PosixSignalRegistration? blocker = OperatingSystem.IsWindows()
-    ? null
-    : PosixSignalRegistration.Create(PosixSignal.SIGWINCH, _ => BlockThreadPool(TimeSpan.FromSeconds(12)));
 for (int i = 0; i < 4; i++)
 {
     string name = $"counter-{i}";
@@ -99,17 +104,6 @@ if (given.GetValue<bool>("soak"))
 }
 
 await host.WaitForShutdownAsync();
-
-// As code does that waits for tasks synchronously. Each thread that the pool adds finds such work, too.
-static void BlockThreadPool(TimeSpan time)
-{
-    long begun = Stopwatch.GetTimestamp();
-    for (int i = 0; i < 1000; i++)
-    {
-        ThreadPool.UnsafeQueueUserWorkItem(
-            _ => Thread.Sleep((int)Math.Max(0, (time - Stopwatch.GetElapsedTime(begun)).TotalMilliseconds)), null);
-    }
-}
 
 async Task RepeatAsync(Func<long, Task> call)
 {

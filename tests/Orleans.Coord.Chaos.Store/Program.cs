@@ -1,6 +1,7 @@
-// A silo of an application that has its own clustering, in Redis, and keeps the log in its grain storage. It uses znode
-// grains, a singleton, a job and a lock, and prints each thing that was acknowledged. tests/Orleans.Coord.Chaos and
-// tests/interop/stores.py start it, disturb it, and check what it prints.
+// A silo of an application that has its own clustering, in Redis, and keeps the log in its grain storage. With
+// members=LIST it keeps the log on the silos' disks instead. It uses znode grains, a singleton, a job and a lock, and
+// prints each thing that was acknowledged. tests/Orleans.Coord.Chaos and tests/interop/stores.py start it, disturb it,
+// and check what it prints.
 using System.Diagnostics;
 using System.Net;
 using ChaosApplication;
@@ -26,21 +27,30 @@ builder.UseOrleans(silo =>
     string service = given["service"] ?? "chaos";
     silo.Configure<ClusterOptions>(ids => (ids.ClusterId, ids.ServiceId) = (given["cluster"] ?? service, service))
         .ConfigureEndpoints(IPAddress.Parse(address), given.GetValue<int>("port"), gatewayPort: 0)
-        .UseRedisClustering(redis => redis.ConfigurationOptions = ConfigurationOptions.Parse(given["clustering"]!))
-        .AddStore(given["store"]!, given["connection"]!, given.GetValue("deletes", false))
-        .AddCoord(coord =>
+        .UseRedisClustering(redis => redis.ConfigurationOptions = ConfigurationOptions.Parse(given["clustering"]!));
+    if (given["members"] is { } members)
+    {
+        silo.UseCoordCluster(coord =>
+        {
+            (coord.Members, coord.KeyFile, coord.DataDirectory) = (members, given["key"], given["data"]);
+            (coord.KeepClustering, coord.ClientPort) = (true, given.GetValue<int>("clientPort"));
+            AddSettings(coord.Settings);
+        });
+    }
+    else
+    {
+        silo.AddStore(given["store"]!, given["connection"]!, given.GetValue("deletes", false)).AddCoord(coord =>
         {
             coord.GrainStorage = Stores.Name;
             (coord.ClientAddress, coord.ClientPort) = (address, given.GetValue<int?>("clientPort"));
-            foreach ((string name, string? value) in given.GetSection("set").AsEnumerable(makePathsRelative: true)
-                .Where(setting => setting.Value is not null))
-            {
-                coord.Settings[name] = value;
-            }
+            AddSettings(coord.Settings);
         });
+        silo.Services.AddHealthChecks().AddCoordOwner();
+    }
+
     if (hasHolders)
     {
-        Holders.AddInside(silo);
+        Holders.AddInside(silo, given["silo"]!);
     }
 
     if (!isIdle)
@@ -49,11 +59,16 @@ builder.UseOrleans(silo =>
         silo.Services.AddCoordJob<Tick>("* * * * * *");
     }
 });
-builder.Services.AddHealthChecks().AddCoordOwner();
+builder.Services.AddFailingStart(given);
 
+using IDisposable? blocker = Mishaps.BlockPoolOnSignal(given);
 using IHost host = builder.Build();
 await host.StartAsync();
-_ = Probes.ServeAsync(host.Services, new IPEndPoint(IPAddress.Parse(address), given.GetValue<int>("healthPort")));
+if (given.GetValue<int?>("healthPort") is { } healthPort)
+{
+    _ = Probes.ServeAsync(host.Services, new IPEndPoint(IPAddress.Parse(address), healthPort));
+}
+
 Console.WriteLine("ready");
 CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
 CoordDataSource coord = host.Services.GetRequiredService<CoordDataSource>();
@@ -72,6 +87,15 @@ if (!isIdle)
 }
 
 await host.WaitForShutdownAsync();
+
+void AddSettings(IDictionary<string, string?> settings)
+{
+    foreach ((string name, string? value) in given.GetSection("set").AsEnumerable(makePathsRelative: true)
+        .Where(setting => setting.Value is not null))
+    {
+        settings[name] = value;
+    }
+}
 
 // A znode's version counts its writes, so it shows one that is lost.
 async Task CountAsync(string name, Func<Task> create, Func<Task<Stat>> write)

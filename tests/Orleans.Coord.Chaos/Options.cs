@@ -14,6 +14,9 @@ internal enum Shape
     /// <summary>An application with <c>UseCoordCluster</c>: three members, one that joins, and further silos.</summary>
     Application,
 
+    /// <summary>An application with <c>KeepClustering</c>: its own clustering, and three members with disks.</summary>
+    Kept,
+
     /// <summary>An application with its own clustering, whose silos keep the log in its grain storage.</summary>
     Store,
 }
@@ -37,11 +40,11 @@ internal enum Purpose
 internal sealed record Options(string Silo, string Folder)
 {
     public const string Usage =
-        "usage: coord-chaos SILO.dll FOLDER [--shape standalone|program|application|store] [--application PROGRAM.dll] "
-        + "[--members N] [--further N] [--namespaces N] [--seconds N] [--recovery SECONDS] [--seed N] "
-        + "[--faults NAME,NAME] [--links namespaces|proxies] [--trial chaos|soak|promises] [--logs FOLDER] "
-        + "[--stock-client PROGRAM] [--holders PROGRAM.dll] [--stock-holders PROGRAM] [--machine quiet|busy] "
-        + "[--postgres-tables SCRIPT]";
+        "usage: coord-chaos SILO.dll FOLDER [--shape standalone|program|application|kept|store] "
+        + "[--application PROGRAM.dll] [--members N] [--further N] [--namespaces N] [--seconds N] [--recovery SECONDS] "
+        + "[--seed N] [--faults NAME,NAME] [--links namespaces|proxies] [--trial chaos|soak|promises] "
+        + "[--logs FOLDER] [--stock-client PROGRAM] [--holders PROGRAM.dll] [--stock-holders PROGRAM] "
+        + "[--machine quiet|busy] [--postgres-tables SCRIPT]";
 
     public Shape Shape { get; init; }
 
@@ -101,7 +104,13 @@ internal sealed record Options(string Silo, string Folder)
     public bool IsCluster => Shape != Shape.Standalone;
 
     /// <summary>Whether the silos are those of an application, which prints what was acknowledged to it.</summary>
-    public bool IsApplication => Shape is Shape.Application or Shape.Store;
+    public bool IsApplication => Shape is Shape.Application or Shape.Kept or Shape.Store;
+
+    /// <summary>
+    /// For how long a silo blocks its thread pool. With a store, that outlasts its sessions. An application's own
+    /// clustering may declare the silo dead after half a minute, and ours waits for more than a minute.
+    /// </summary>
+    public int BlockSeconds => Shape switch { Shape.Store => 45, Shape.Kept => 20, _ => 60 };
 
     /// <exception cref="FormatException">The arguments are not understood.</exception>
     public static Options Parse(string[] arguments)
@@ -147,7 +156,7 @@ internal sealed record Options(string Silo, string Folder)
             { HasHolders: true } and ({ Holders: "" } or { StockHolders: "" }) =>
                 throw new FormatException("A cluster needs --holders and --stock-holders."),
             { Purpose: Purpose.Promises, IsCluster: false } =>
-                throw new FormatException("The promises need --shape program, application or store."),
+                throw new FormatException("The promises need --shape program, application, kept or store."),
             { Further: > 0 } when options.Shape != Shape.Application || options.Members - options.Further < 3 =>
                 throw new FormatException("Further silos need --shape application, and three members beside them."),
             { Shape: Shape.Standalone or Shape.Store } and ({ IsSoak: true } or { Namespaces.Count: > 0 }) =>

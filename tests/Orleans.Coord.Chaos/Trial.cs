@@ -17,7 +17,9 @@ internal sealed class Trial
 
     private readonly Options _options;
     private readonly Ensemble _ensemble;
-    private readonly CancellationTokenSource _stop;
+    private readonly CancellationToken _stop;
+    private readonly CancellationTokenSource _stopLoads;
+    private readonly HolderLoad? _holders;
     private readonly Run _run;
     private readonly Grid _grid;
     private readonly ClusterFaults _cluster;
@@ -26,13 +28,14 @@ internal sealed class Trial
     private TimeSpan _longestRecovery;
     private long? _loadEnded;
 
-    private Trial(Options options, Ensemble ensemble, CancellationTokenSource stop)
+    private Trial(Options options, Ensemble ensemble, CancellationTokenSource stopLoads, CancellationToken stop)
     {
-        (_options, _ensemble, _stop) = (options, ensemble, stop);
-        _run = new Run(Run.DefaultTree, ensemble.ConnectionString, options.Seed, stop.Token)
+        (_options, _ensemble, _stopLoads, _stop) = (options, ensemble, stopLoads, stop);
+        _run = new Run(Run.DefaultTree, ensemble.ConnectionString, options.Seed, stopLoads.Token)
         {
             Slowness = options.IsCluster ? 10 : 0,
         };
+        _holders = options.HasHolders ? new HolderLoad(_run with { Stop = stop }, ensemble, options) : null;
         _grid = new Grid(options, ensemble, _run);
         _cluster = new ClusterFaults(options, ensemble, _grid, _run);
         _service = new ServiceHistory(
@@ -56,9 +59,10 @@ internal sealed class Trial
         Console.WriteLine($"{options.Shape}, {options.Members} members{length}, seed {options.Seed}");
         var ensemble = new Ensemble(options);
         using var stop = new CancellationTokenSource();
+        using var stopLoads = CancellationTokenSource.CreateLinkedTokenSource(stop.Token);
         try
         {
-            return await new Trial(options, ensemble, stop).RunAsync();
+            return await new Trial(options, ensemble, stopLoads, stop.Token).RunAsync();
         }
         finally
         {
@@ -89,11 +93,6 @@ internal sealed class Trial
     // Each load, and how many actors it has.
     private IEnumerable<(ILoad, int)> LoadsOf(Run run)
     {
-        if (_options.HasHolders && run.Tree == Run.DefaultTree)
-        {
-            yield return (new HolderLoad(run, _ensemble, _options), 1);
-        }
-
         if (_options.Purpose == Purpose.Promises)
         {
             yield break;
@@ -144,7 +143,7 @@ internal sealed class Trial
 
         long end = _loadEnded ?? Run.Now;
         await File.WriteAllLinesAsync(Path.Combine(_options.Logs, "witness.log"), _ensemble.Holds.Lines());
-        _ensemble.Holds.Check().Concat(_service.Check(end))
+        _ensemble.Holds.Check().Concat(_ensemble.Work.Check()).Concat(_service.Check(end))
             .Concat(_options.IsMachineBusy ? [] : _ensemble.Bystanders.Check())
             .Concat(_ensemble.Members.Select(member => member.Complaint).OfType<string>())
             .ToList().ForEach(_run.Report);
@@ -166,6 +165,7 @@ internal sealed class Trial
     {
         await StartAsync();
         int actor = 0;
+        _ = _holders is null ? null : ActAsync(_holders, actor++);
         Task[] actors =
         [
             .. _trees.SelectMany(tree => tree.Loads).SelectMany(
@@ -180,9 +180,9 @@ internal sealed class Trial
             : nemesis.RunAsync(RecoverAsync, faults.Token));
         await RecoverAsync("all faults");
         _loadEnded = Run.Now;
-        await _stop.CancelAsync();
+        await _stopLoads.CancelAsync();
         await Task.WhenAll(actors).WaitAsync(_deadline);
-        foreach ((Run run, (ILoad Load, int)[] loads) in _trees)
+        foreach ((Run run, (ILoad Load, int)[] loads) in _trees.Where(tree => tree.Loads.Length > 0))
         {
             await using CoordClient last = run.Client();
             foreach ((ILoad load, _) in loads)
@@ -193,6 +193,9 @@ internal sealed class Trial
 
             Console.WriteLine($"{run.Tree}: {string.Join(", ", loads.Select(one => one.Load.Summary))}");
         }
+
+        await nemesis.RunLossesAsync(RecoverAsync);
+        Console.WriteLine(_holders?.Summary);
     }
 
     // A silo that joins gets the next free id. So they start one after the other, and their ids are ours.
@@ -237,7 +240,7 @@ internal sealed class Trial
 
     private async Task SuperviseAsync()
     {
-        for (; !_run.Stop.IsCancellationRequested; await Task.Delay(1000))
+        for (; !_stop.IsCancellationRequested; await Task.Delay(1000))
         {
             _ensemble.Members.ToList().ForEach(member => member.Supervise());
         }
@@ -276,8 +279,9 @@ internal sealed class Trial
     private async Task<string[]> LackingAsync(long since)
     {
         bool isFull = _cluster.IsTreeFull;
-        List<string> lacking =
-            [.. _trees.Skip(isFull ? 1 : 0).SelectMany(tree => tree.Loads).SelectMany(one => one.Load.Lacking(since))];
+        IEnumerable<ILoad> loads = _trees.Skip(isFull ? 1 : 0).SelectMany(tree => tree.Loads).Select(one => one.Load)
+            .Where(_ => _loadEnded is null).Concat(isFull || _holders is null ? [] : [_holders]);
+        List<string> lacking = [.. loads.SelectMany(load => load.Lacking(since))];
 
         // The rest costs the silos work, so it is asked last.
         if (lacking.Count > 0)

@@ -26,7 +26,8 @@ SILO = "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
 APPLICATION = "tests/Orleans.Coord.Chaos.Application/bin/Release/net10.0/ChaosApplication.dll"
 STORE_APPLICATION = "tests/Orleans.Coord.Chaos.Store/bin/Release/net10.0/ChaosStore.dll"
 # The programs that each shape runs. The last is its silo.
-PROGRAMS = {"standalone": [SILO], "program": [SILO], "application": [SILO, APPLICATION], "store": [STORE_APPLICATION]}
+PROGRAMS = {"standalone": [SILO], "program": [SILO], "application": [SILO, APPLICATION],
+            "kept": [SILO, STORE_APPLICATION], "store": [STORE_APPLICATION]}
 SIZES = {"standalone": [3, 5], "program": [5], "application": [6], "store": [4]}
 
 # Hosts, cuts and disks are made in namespaces of our own, which vanish with the processes in them.
@@ -72,7 +73,7 @@ def prepare(shape, links, binaries):
     """Builds what a shape runs. Skips the test where this machine cannot have that shape."""
     if shape != "standalone" and (links == "proxies" or not shutil.which("nft")):
         raise unittest.SkipTest("a cluster wants network namespaces, and nft")
-    if shape == "store":
+    if shape in ("kept", "store"):
         tools.need("redis-server")
     own = ([] if binaries else PROGRAMS[shape]) + ([] if shape == "standalone" else [APPLICATION])
     servers.build(PROGRAM, *(servers.REPOSITORY / program for program in own))
@@ -89,7 +90,7 @@ def test_of(options, shape, members, links):
 
 def main():
     parser = suite.arguments(__doc__)
-    parser.add_argument("--shape", choices=list(PROGRAMS), default="standalone")
+    parser.add_argument("--shape", choices=list(SIZES), default="standalone")
     parser.add_argument("--store", choices=["postgres", "redis"], default="postgres",
                         help="of the shape `store`; only PostgreSQL has dark connections, a full pool and a standby")
     parser.add_argument("--seconds", type=int, default=12, help="for how long new faults begin")

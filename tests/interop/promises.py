@@ -1,10 +1,11 @@
 #!/usr/bin/python3
 """The two promises on each way to run: no name has two holders, and no fencing token goes back.
 
-Three silos serve idle, reading and writing holders of the SDK and of kazoo, each with a session of its own. A rival
-waits for each at another silo, and all report to a witness outside the product. Each fault of
-tests/Orleans.Coord.Chaos/Faults/SiloFaults.cs strikes once. Without --long, only one does: the leader loses its disk or
-its store. The logs stay in artifacts/chaos, with each hold in witness.log.
+Three silos serve idle, reading and writing holders of the SDK and of kazoo, each with a session of its own. Further
+holders work on threads of their own, and look only at a linked token. A rival waits for each at another silo, and all
+report to a witness outside the product. Each fault of tests/Orleans.Coord.Chaos/Faults/SiloFaults.cs strikes once.
+Without --long, only one does: the leader loses its disk or its store. The logs stay in artifacts/chaos, with each hold
+in witness.log.
 """
 
 import random
@@ -15,7 +16,8 @@ from pathlib import Path
 import chaos
 import suite
 
-WAYS = {"program": "a service", "application": "an Orleans cluster with disks", "store": "the log in a store"}
+WAYS = {"program": "a service", "application": "an Orleans cluster with disks", "store": "the log in a store",
+        "kept": "an Orleans cluster with disks and its own clustering"}
 
 
 def test_of(shape: str) -> Callable[[], str]:
@@ -41,6 +43,7 @@ if __name__ == "__main__":
     parser.set_defaults(trial="promises", seconds=0, namespaces=0, further=0, recovery=180, store="redis")
     options = parser.parse_args()
     if not options.long and not options.faults:
+        options.shape = options.shape or ["program", "application", "store"]
         options.faults, options.busy = "leader-without-storage", True
     report = suite.Report("promises")
     if options.server != "coord":

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Client;
@@ -16,8 +17,13 @@ public static class Holders
 
     private static readonly Habit[] _habits = Enum.GetValues<Habit>();
 
-    /// <summary>Adds a singleton that all silos of the application want.</summary>
-    public static void AddInside(ISiloBuilder silo) => AddSingleton(silo, new Role("inside-singleton", IsRival: false));
+    /// <summary>Adds a singleton and a job that all silos of the application want, and a job of this silo.</summary>
+    public static void AddInside(ISiloBuilder silo, string number)
+    {
+        AddSingleton(silo, new Role("inside-singleton", IsRival: false));
+        AddJob(silo.Services, new Role($"inside-job@{number}", IsRival: false));
+        silo.Services.AddCoordJob<SteadyJob>(SteadyJob.Schedule, job => job.Name = "steady-inside");
+    }
 
     /// <summary>Holds a lock with the session that all parts of a silo share.</summary>
     public static Task RunWithSharedSessionAsync(CoordDataSource source, string silo, CancellationToken stopping) =>
@@ -28,7 +34,9 @@ public static class Holders
         IServiceCollection registered, IServiceProvider services, string silo, CancellationToken stopping)
         => Task.WhenAll(_habits.Select(habit => SessionHolder.RunAsync(
             NewSource(registered, services), new(SessionHolder.NameOf("inside", "lock", habit, silo), IsRival: false),
-            "lock", habit, stopping)));
+            "lock", habit, stopping)).Append(SessionHolder.RunOnThreadAsync(
+                services.GetRequiredService<CoordDataSource>(), new($"inside-thread@{silo}", IsRival: false),
+                stopping)));
 
     /// <summary>Holds many idle locks inside a silo, each with such a session.</summary>
     public static Task RunCrowdAsync(
@@ -53,6 +61,22 @@ public static class Holders
         .. Enumerable.Range(1, silosWithHolders).SelectMany(silo => RivalsOfInside(silo, servers)),
     ]);
 
+    /// <summary>Runs an application without Orleans until it is told to stop. It has one host for each silo.</summary>
+    public static Task RunWorkerAsync(string[] servers, IConfiguration given) =>
+        Task.WhenAll(servers.Select(async (own, index) =>
+        {
+            HostApplicationBuilder builder = NewHost(own);
+            AddJob(builder.Services, new Role($"worker-job@{index + 1}", IsRival: false));
+            builder.Services.AddCoordJob<SteadyJob>(SteadyJob.Schedule, job => job.Name = "steady-worker");
+            builder.Services.AddFailingStart(given);
+            using IHost host = builder.Build();
+            await host.StartAsync();
+            _ = SessionHolder.RunOnThreadAsync(
+                host.Services.GetRequiredService<CoordDataSource>(), new($"worker-thread@{index + 1}", IsRival: false),
+                host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
+            await host.WaitForShutdownAsync();
+        }));
+
     private static CoordDataSource NewSource(IServiceCollection registered, IServiceProvider services) =>
         (CoordDataSource)registered.Last(one => one.ServiceType == typeof(CoordDataSource) && !one.IsKeyedService)
             .ImplementationFactory!(services);
@@ -76,26 +100,34 @@ public static class Holders
             yield return LeaseHolder.RunAsync(Source(), new($"lease-short@{silo}", isRival), TimeSpan.FromSeconds(10));
             yield return LeaseHolder.RunAsync(Source(), new($"lease-long@{silo}", isRival), TimeSpan.FromSeconds(
                 isRival ? 10 : 120));
-            yield return RunJobAsync(new($"job@{silo}", isRival), isRival ? others : own);
 
             CoordDataSource Source() => isRival ? ofRivals : CoordDataSource.Create(own);
         }
+
+        yield return SessionHolder.RunOnThreadAsync(ofRivals, new($"worker-thread@{silo}", IsRival: true), default);
+        yield return RunRivalJobAsync($"worker-job@{silo}", others);
     }
 
     private static IEnumerable<Task> RivalsOfInside(int silo, string[] servers)
     {
         CoordDataSource source = CoordDataSource.Create(OthersThan(silo, servers));
         return _habits.Select(habit => SessionHolder.NameOf("inside", "lock", habit, $"{silo}"))
-            .Append($"{SharedSession}@{silo}")
-            .Select(name => SessionHolder.RunAsync(source, new(name, IsRival: true), "lock", Habit.Idle, default));
+            .Append($"{SharedSession}@{silo}").Append($"inside-thread@{silo}")
+            .Select(name => SessionHolder.RunAsync(source, new(name, IsRival: true), "lock", Habit.Idle, default))
+            .Append(RunRivalJobAsync($"inside-job@{silo}", OthersThan(silo, servers)));
     }
 
-    private static Task RunJobAsync(Role role, string servers)
+    private static Task RunRivalJobAsync(string name, string servers)
+    {
+        HostApplicationBuilder builder = NewHost(servers);
+        AddJob(builder.Services, new Role(name, IsRival: true));
+        return builder.Build().RunAsync();
+    }
+
+    private static void AddJob(IServiceCollection services, Role role)
     {
         role.Announce();
-        HostApplicationBuilder builder = NewHost(servers);
-        builder.Services.AddSingleton(role).AddCoordJob<LongJob>("* * * * * *", job => job.Name = role.Name);
-        return builder.Build().RunAsync();
+        services.AddSingleton(new JobRole(role)).AddCoordJob<LongJob>("* * * * * *", job => job.Name = role.Name);
     }
 
     // Each is an Orleans cluster of its own, as after a split, so only the lock keeps two singletons apart.

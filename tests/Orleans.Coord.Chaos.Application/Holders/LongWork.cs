@@ -1,25 +1,44 @@
+using System.Diagnostics;
+using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Clustering;
 using Orleans.Coord.Recipes;
 
 namespace ChaosApplication;
 
+/// <summary>The role of a host's <see cref="LongJob"/>.</summary>
+public sealed record JobRole(Role Role);
+
 /// <summary>A job whose run lasts until it is cancelled.</summary>
-public sealed class LongJob(Role role) : ICoordJob
+public sealed class LongJob(JobRole job, IHostApplicationLifetime lifetime) : ICoordJob
 {
     public async Task RunAsync(CoordJobRun run, CancellationToken cancellationToken)
     {
-        await role.HoldAsync(
-            run.FencingToken, () => !cancellationToken.IsCancellationRequested, cancellationToken, lateLooks: 2);
+        Mishaps.RequireStarted(lifetime, job.Role.Name);
+        await job.Role.HoldOnThreadAsync(run.FencingToken, cancellationToken);
         throw new InvalidOperationException("After a failure, the other process gets the next try.");
     }
 }
 
-/// <summary>A singleton that only holds. Its key is the name of one of its silo's roles.</summary>
-public sealed class IdleSingleton(IEnumerable<Role> roles) : SingletonGrain
+/// <summary>A job that takes three seconds, and never looks at its token.</summary>
+public sealed class SteadyJob(IHostApplicationLifetime lifetime) : ICoordJob
 {
-    // It looks at the handle and not at the token, which a silo that was frozen may cancel a moment late.
-    protected override Task RunAsync(CoordHandle hold, CancellationToken lost) =>
-        roles.Single(role => role.Name == this.GetPrimaryKeyString())
-            .HoldAsync(hold.FencingToken, () => hold.IsHeld, lost);
+    public const string Schedule = "*/5 * * * * *";
+
+    public async Task RunAsync(CoordJobRun run, CancellationToken cancellationToken)
+    {
+        Mishaps.RequireStarted(lifetime, "steady");
+        Facts.Print("run-begins", Stopwatch.GetTimestamp(), "steady", run.ScheduledFor.ToUnixTimeSeconds());
+        await Task.Delay(TimeSpan.FromSeconds(3), CancellationToken.None);
+    }
+}
+
+/// <summary>A singleton that only holds. Its key is the name of one of its silo's roles.</summary>
+public sealed class IdleSingleton(IEnumerable<Role> roles, IHostApplicationLifetime lifetime) : SingletonGrain
+{
+    protected override Task RunAsync(CoordHandle hold, CancellationToken lost)
+    {
+        Mishaps.RequireStarted(lifetime, this.GetPrimaryKeyString());
+        return roles.Single(role => role.Name == this.GetPrimaryKeyString()).HoldOnThreadAsync(hold.FencingToken, lost);
+    }
 }

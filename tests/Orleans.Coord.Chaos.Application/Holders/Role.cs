@@ -40,26 +40,45 @@ public sealed record Role(string Name, bool IsRival)
     /// <param name="token">The fencing token.</param>
     /// <param name="isHeld">What the product says.</param>
     /// <param name="stopping">Gives it up.</param>
-    /// <param name="lateLooks">
-    /// For an answer that a timer changes: it only counts for the moment so many looks ago. A busy machine delays that
-    /// timer and the looks alike.
-    /// </param>
-    public async Task<bool> HoldAsync(long token, Func<bool> isHeld, CancellationToken stopping, int lateLooks = 0)
+    public async Task<bool> HoldAsync(long token, Func<bool> isHeld, CancellationToken stopping)
     {
-        Queue<long> moments = new(Enumerable.Repeat(Stopwatch.GetTimestamp(), lateLooks));
         for (int looks = 0; !IsRival || looks < RivalLooks; looks++)
         {
             // The time is taken first, so a pause of this process never makes the hold look longer.
-            moments.Enqueue(Stopwatch.GetTimestamp());
+            long moment = Stopwatch.GetTimestamp();
             if (!isHeld())
             {
                 return false;
             }
 
-            Facts.Print(IsRival ? "rival-holds" : "holding", moments.Dequeue(), Name, token: token);
+            Facts.Print(IsRival ? "rival-holds" : "holding", moment, Name, token: token);
             await Task.Delay(_look, stopping);
         }
 
         return true;
     }
+
+    /// <summary>
+    /// Holds as synchronous work does: on a thread of its own, and looking only at a token that it has linked to ours.
+    /// So it works on while the thread pool is blocked, until that token is cancelled.
+    /// </summary>
+    public Task HoldOnThreadAsync(long token, CancellationToken lost) => Task.Factory.StartNew(
+        () =>
+        {
+            using var linked = CancellationTokenSource.CreateLinkedTokenSource(lost);
+
+            // After a freeze, this thread may wake before the one that cancels. So a look counts for two looks ago.
+            Queue<long> moments = new(Enumerable.Repeat(Stopwatch.GetTimestamp(), 2));
+            for (int looks = 0; !IsRival || looks < RivalLooks; looks++, Thread.Sleep(_look))
+            {
+                moments.Enqueue(Stopwatch.GetTimestamp());
+                if (linked.IsCancellationRequested)
+                {
+                    return;
+                }
+
+                Facts.Print(IsRival ? "rival-holds" : "holding", moments.Dequeue(), Name, token: token);
+            }
+        },
+        CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 }

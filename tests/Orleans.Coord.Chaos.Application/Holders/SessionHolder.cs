@@ -52,6 +52,17 @@ public static class SessionHolder
             },
             stopping);
 
+    /// <summary>Holds a lock on a thread of its own, which looks only at a linked token.</summary>
+    public static Task RunOnThreadAsync(CoordDataSource source, Role role, CancellationToken stopping) =>
+        role.RepeatAsync(
+            async () =>
+            {
+                await using CoordHandle hold = await source.CreateLock(role.Path).AcquireAsync(stopping);
+                using var linked = CancellationTokenSource.CreateLinkedTokenSource(hold.HandleLostToken, stopping);
+                await role.HoldOnThreadAsync(hold.FencingToken, linked.Token);
+            },
+            stopping);
+
     private static async Task WorkAsync(CoordClient client, CoordHandle hold, Habit habit, CancellationToken stopping)
     {
         for (; hold.IsHeld; await Task.Delay(habit == Habit.Reading ? 500 : 1000, stopping))

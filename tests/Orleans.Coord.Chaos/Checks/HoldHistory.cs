@@ -74,6 +74,10 @@ internal sealed class HoldHistory
         .Where(one => !one.Value.Values.Any(hold => hold.IsOfRival && hold.First.Ended > since))
         .Select(one => one.Key).ToArray());
 
+    /// <summary>The holds that holders have confirmed since a moment, each as it was first told.</summary>
+    public Fact[] HeldSince(long since) => Ask(() => _names.Values.SelectMany(holds => holds.Values)
+        .Where(hold => !hold.IsOfRival && hold.Until > since).Select(hold => hold.First).ToArray());
+
     /// <summary>Each hold in a line, with its first and its last moment in seconds.</summary>
     public string[] Lines() => Ask(() => _names.Values.SelectMany(holds => holds.Values)
         .OrderBy(hold => hold.First.Name, StringComparer.Ordinal).ThenBy(hold => hold.First.Ended)

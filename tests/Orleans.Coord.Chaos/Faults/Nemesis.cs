@@ -11,6 +11,7 @@ internal sealed class Nemesis
     private readonly Dice _dice;
     private readonly bool _isSoak;
     private readonly List<Fault> _faults;
+    private readonly List<Fault> _last;
     private readonly Queue<Fault> _deck = new();
 
     /// <exception cref="FormatException">The options name a fault that this run cannot have.</exception>
@@ -27,17 +28,22 @@ internal sealed class Nemesis
             .. options.IsCluster && ensemble.Store is null ? [cluster.WipedDisk] : Array.Empty<Fault>(),
             .. options.Namespaces.Count > 0 ? cluster.OfNamespaces : [],
             .. options.IsCluster && ensemble.Store is null ? surroundings.OfProxies : [],
-            .. options.Shape == Shape.Application ? [surroundings.BlockedPool] : Array.Empty<Fault>(),
+            .. options.HasHolders ? new ApplicationFaults(options, ensemble).All : [],
             .. ensemble.Store is { } store ? new StoreFaults(ensemble, store).All : [],
             .. ensemble.Store is PostgresServer database ? new PoolFaults(ensemble, database).All : [],
         ];
-        string[] names = [.. all.Select(fault => fault.Name)];
+        Fault[] last = options.Purpose == Purpose.Chaos && ensemble.Store is not null
+            ? [new OlderStore(options, ensemble, ensemble.Store).Fault]
+            : [];
+        string[] names = [.. all.Concat(last).Select(fault => fault.Name)];
         if (options.Faults?.Except(names).FirstOrDefault() is { } unknown)
         {
             throw new FormatException($"This run has no fault {unknown}. It has {string.Join(", ", names)}.");
         }
 
-        _faults = [.. all.Where(fault => options.Faults?.Contains(fault.Name) != false)];
+        (_faults, _last) = ([.. all.Where(IsWanted)], [.. last.Where(IsWanted)]);
+
+        bool IsWanted(Fault fault) => options.Faults?.Contains(fault.Name) != false;
     }
 
     /// <summary>How often each fault was brought about.</summary>
@@ -50,7 +56,7 @@ internal sealed class Nemesis
     public async Task RunAsync(Func<string, Task> recover, CancellationToken stop)
     {
         string? unrecovered = null;
-        while (!stop.IsCancellationRequested)
+        while (!stop.IsCancellationRequested && _faults.Count > 0)
         {
             Fault[] faults = DrawSome();
             string names = string.Join(" and ", faults.Select(fault => fault.Name));
@@ -84,9 +90,15 @@ internal sealed class Nemesis
 
     /// <summary>Brings about each fault once, in order, and waits for the recovery from each.</summary>
     /// <inheritdoc cref="RunAsync"/>
-    public async Task RunEachOnceAsync(Func<string, Task> recover)
+    public Task RunEachOnceAsync(Func<string, Task> recover) => RunEachAsync(_faults, recover);
+
+    /// <summary>Brings about the faults that lose acknowledged writes. Check the loads' writes before.</summary>
+    /// <inheritdoc cref="RunAsync"/>
+    public Task RunLossesAsync(Func<string, Task> recover) => RunEachAsync(_last, recover);
+
+    private async Task RunEachAsync(List<Fault> faults, Func<string, Task> recover)
     {
-        foreach (Fault fault in _faults)
+        foreach (Fault fault in faults)
         {
             Trial.Say(fault.Name);
             await BringAboutAsync(fault, _dice.Fork());

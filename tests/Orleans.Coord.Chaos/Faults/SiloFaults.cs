@@ -22,6 +22,8 @@ internal sealed class SiloFaults(Options options, Ensemble ensemble, Grid grid)
         .. OnEachRole("without-peers", CutFromPeersAsync),
         .. OfStorage,
         .. OnEachRole("wiped", WipeAsync),
+        .. new ApplicationFaults(options, ensemble).All,
+        .. ensemble.Store is { } store ? [new OlderStore(options, ensemble, store).Fault] : Array.Empty<Fault>(),
         new("wrong-clock", LeadWithWrongClockAsync),
         new("all-data-lost", LoseAllDataAsync),
     ];

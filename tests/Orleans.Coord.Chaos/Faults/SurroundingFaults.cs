@@ -10,10 +10,6 @@ namespace Orleans.Coord.Chaos.Faults;
 /// </summary>
 internal sealed class SurroundingFaults(Ensemble ensemble)
 {
-    // The application blocks its thread pool for so long when it gets this signal.
-    private const string BlockSignal = "WINCH";
-    private const int BlockedMs = 12_000;
-
     private static readonly Coverage[] _coverages =
     [
         .. from allPorts in (bool[])[false, true]
@@ -31,8 +27,6 @@ internal sealed class SurroundingFaults(Ensemble ensemble)
         OfProxy("proxy-drain", DrainAsync),
         OfProxy("proxy-half-close", CloseOneSideAsync),
     ];
-
-    public Fault BlockedPool => new("blocked-pool", BlockPoolAsync) { IsAlone = true };
 
     private static Task<string> CrashAsync(Dice dice, Sidecar proxy, Member member, Coverage coverage)
     {
@@ -90,15 +84,4 @@ internal sealed class SurroundingFaults(Ensemble ensemble)
         return $"{where}, with {count} connections, {how}, for {ms} ms";
     })
     { IsAlone = true };
-
-    // A member's replica has threads of its own, so the others still hear it.
-    private async Task<string> BlockPoolAsync(Dice dice)
-    {
-        Member member = dice.Pick(ensemble.WithData);
-        ensemble.Bystanders.Spare(
-            ensemble.Members.Select(one => one.Id), Keeps.Process, $"a blocked pool of member {member.Id}", Run.Now);
-        member.Signal(BlockSignal);
-        await Task.Delay(BlockedMs);
-        return $"of member {member.Id}, for {BlockedMs} ms";
-    }
 }

@@ -15,13 +15,14 @@ internal sealed class Ensemble
         File.WriteAllText(SiloCommand.KeyFile(options), Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
         Shell.Run(["chmod", "600", SiloCommand.KeyFile(options)]);
         bool hasStore = options.Shape == Shape.Store;
-        int hosts = options.Members + (hasStore ? 2 : 0);
+        int hosts = options.Members + (hasStore || options.Shape == Shape.Kept ? 2 : 0);
         Network = options.HasHosts ? new NamespaceNetwork(hosts) : new ProxyNetwork(hosts);
-        if (hasStore)
+        if (hosts > options.Members)
         {
             // Orleans' membership has a server of its own, because Orleans starts no silo without it.
-            (Store, _clustering) = SiloCommand.Servers(options, Network);
-            Store.Start();
+            (IStoreServer store, _clustering) = SiloCommand.Servers(options, Network);
+            Store = hasStore ? store : null;
+            Store?.Start();
             _clustering.Start();
         }
 
@@ -30,6 +31,7 @@ internal sealed class Ensemble
             id, options, Network, new MemberDisk(Path.Combine(options.Folder, $"disk{id}"), diskBytes)))];
         Members.ToList().ForEach(member => member.Stated += Hear);
         WithData = [.. Members.Where(member => member.HasData)];
+        Worker = new Worker(options, ConnectionString, Hear);
     }
 
     public Network Network { get; }
@@ -40,6 +42,11 @@ internal sealed class Ensemble
     public Bystanders Bystanders { get; } = new();
 
     public HoldHistory Holds { get; } = new();
+
+    public WorkHistory Work { get; } = new();
+
+    /// <summary>An application that is only a client of the silos. It runs beside the holders.</summary>
+    public Worker Worker { get; }
 
     public IReadOnlyList<Member> Members { get; }
 
@@ -57,6 +64,7 @@ internal sealed class Ensemble
     {
         Bystanders.Add(fact);
         Holds.Add(fact);
+        Work.Add(fact);
     }
 
     /// <summary>Kills a silo, and deletes its data. If it has any, it must replace its member by itself.</summary>
@@ -74,7 +82,12 @@ internal sealed class Ensemble
     /// <summary>Deletes the data of all silos, which have ended, and those of the store.</summary>
     public void WipeAll()
     {
-        Store?.Wipe();
+        if (Store is not null)
+        {
+            Store.Kill();
+            Directory.Delete(Store.Folder, recursive: true);
+        }
+
         foreach (Member member in WithData.Where(_ => Store is null))
         {
             Directory.Delete(member.DataFolder, recursive: true);
@@ -112,6 +125,7 @@ internal sealed class Ensemble
             member.End("KILL");
         }
 
+        Worker.End("KILL");
         Store?.Kill();
         _clustering?.Kill();
         Network.Dispose();

@@ -12,6 +12,9 @@ internal interface IStoreServer
     /// <summary>How the application's provider names it.</summary>
     string ConnectionString { get; }
 
+    /// <summary>The folder with all its data.</summary>
+    string Folder { get; }
+
     /// <summary>Starts it, or lets it go on if it is frozen.</summary>
     void Start();
 
@@ -20,7 +23,4 @@ internal interface IStoreServer
 
     /// <summary>Ends it as a crash does.</summary>
     void Kill();
-
-    /// <summary>Kills it, and deletes its data.</summary>
-    void Wipe();
 }

@@ -64,7 +64,8 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
     public string? Complaint { get; private set; }
 
     /// <summary>Starts it, unless it runs.</summary>
-    public void Start()
+    /// <param name="fails">Whether it is a release of the application whose start fails.</param>
+    public void Start(bool fails = false)
     {
         lock (_gate)
         {
@@ -87,6 +88,11 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
             }
 
             Process process = new() { StartInfo = SiloCommand.Of(this, options, network) };
+            if (fails)
+            {
+                process.StartInfo.ArgumentList.Add("failStart=true");
+            }
+
             process.OutputDataReceived += (_, line) => Keep(line.Data);
             process.ErrorDataReceived += (_, line) => Keep(line.Data);
             _isDeclaredDead = false;
@@ -94,9 +100,16 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
             process.Start();
             process.BeginOutputReadLine();
             process.BeginErrorReadLine();
-            (_process, _isToldToEnd) = (process, false);
+            (_process, _isToldToEnd) = (process, fails);
             Starts++;
         }
+    }
+
+    /// <summary>Starts a release of the application whose start fails, and waits for its end.</summary>
+    public void FailToStart()
+    {
+        Start(fails: true);
+        AwaitEnd(_process, "a failed start");
     }
 
     /// <summary>Does what a service manager does: starts it again if it has ended by itself.</summary>
@@ -134,14 +147,7 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
             Signal(signal);
         }
 
-        if (process?.WaitForExit(_stopTimeout) == false)
-        {
-            Complaint ??= $"member {Id} did not end within {_stopTimeout.TotalSeconds} s of {signal}";
-            process.Kill();
-            process.WaitForExit();
-        }
-
-        Keep($"--- ended after {signal} with code {process?.ExitCode}");
+        AwaitEnd(process, signal);
     }
 
     /// <summary>Holds up each of its writes and syncs. Unlike a frozen file system, this ends with the lab.</summary>
@@ -207,6 +213,19 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
             File.AppendAllText(
                 Log, string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} {line}\n"));
         }
+    }
+
+    private void AwaitEnd(Process? process, string cause)
+    {
+        if (process?.WaitForExit(_stopTimeout) == false)
+        {
+            Complaint ??= $"member {Id} did not end within {_stopTimeout.TotalSeconds} s of {cause}";
+            process.Kill();
+        }
+
+        // This also waits for its last lines.
+        process?.WaitForExit();
+        Keep($"--- ended after {cause} with code {process?.ExitCode}");
     }
 
     private string Ask(string word)

@@ -27,7 +27,7 @@ internal sealed class PostgresServer(int host, Options options, Network network)
 
     private string Address => network.ClientAddress(host).Host;
 
-    private string Folder => Path.Combine(options.Folder, "postgres");
+    public string Folder => Path.Combine(options.Folder, "postgres");
 
     // PostgreSQL refuses to run as root. Its shared memory ends with its namespace.
     private string[] Launcher =>
@@ -80,12 +80,6 @@ internal sealed class PostgresServer(int host, Options options, Network network)
             End(_standby);
             End(_primary);
         }
-    }
-
-    public void Wipe()
-    {
-        Kill();
-        Directory.Delete(Folder, recursive: true);
     }
 
     /// <summary>Ends all connections, and leads new ones to a new standby. They stay there afterwards.</summary>

@@ -20,7 +20,7 @@ internal sealed class RedisServer(int host, Options options, Network network) : 
     /// <summary>The connection string of a client that waits for the server instead of failing its start.</summary>
     public string ConnectionString => $"{network.ClientAddress(host).Host}:{Port},abortConnect=false";
 
-    private string Folder => Path.Combine(options.Folder, $"redis{host}");
+    public string Folder => Path.Combine(options.Folder, $"redis{host}");
 
     public void Start()
     {
@@ -53,12 +53,6 @@ internal sealed class RedisServer(int host, Options options, Network network) : 
                 Shell.Signal(name, _process.Id);
             }
         }
-    }
-
-    public void Wipe()
-    {
-        Kill();
-        Directory.Delete(Folder, recursive: true);
     }
 
     public void Kill()

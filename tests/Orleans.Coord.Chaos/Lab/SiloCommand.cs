@@ -67,6 +67,14 @@ internal static class SiloCommand
                 options.Silo, "up", joins ? "--join" : "--cluster", founders, "--key", KeyFile(options), "--data", data,
                 .. Set(settings),
             ],
+            Shape.Kept =>
+            [
+                options.Application, $"members={founders}", $"key={KeyFile(options)}", $"data={data}",
+                $"clustering={Servers(options, network).Clustering.ConnectionString}", $"silo={member.Id}",
+                $"address={member.Host}", $"port={NamespaceNetwork.SiloPort}",
+                $"clientPort={network.ClientAddress(member.Id).Port}", $"holders={options.HasHolders}",
+                .. settings.Select(one => $"set:{one}"),
+            ],
             Shape.Store =>
             [
                 options.Application, $"store={Servers(options, network).Store.Kind}",
@@ -88,7 +96,8 @@ internal static class SiloCommand
                     : Array.Empty<string>(),
             ],
         };
-        string[] words = [.. network.Launcher(member.Id), .. arguments];
+        string[] mishaps = options.IsApplication ? [$"blockSeconds={options.BlockSeconds}"] : [];
+        string[] words = [.. network.Launcher(member.Id), .. arguments, .. mishaps];
         var start = new ProcessStartInfo(words[0], words[1..])
         {
             RedirectStandardOutput = true,

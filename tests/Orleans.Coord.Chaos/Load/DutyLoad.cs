@@ -28,7 +28,7 @@ internal sealed class DutyLoad : ILoad
                 {
                     _censuses[fact.Silo] = fact;
                 }
-                else if (!Bystanders.Concerns(fact) && !HoldHistory.Concerns(fact))
+                else if (!Bystanders.Concerns(fact) && !HoldHistory.Concerns(fact) && !WorkHistory.Concerns(fact))
                 {
                     _history.Add(fact);
                 }

@@ -19,11 +19,15 @@ internal sealed class HolderLoad(Run run, Ensemble ensemble, Options options) : 
 
     public Task PrepareAsync(CoordClient client) => Task.CompletedTask;
 
-    public Task RunAsync(int actor) => Task.WhenAll(
-        FollowAsync(
-            "dotnet", options.Holders, $"outside={ensemble.ConnectionString}",
-            $"silos={(options.IsApplication ? options.Members : 0)}"),
-        FollowAsync(options.StockHolders, ensemble.ConnectionString));
+    public Task RunAsync(int actor)
+    {
+        ensemble.Worker.Start();
+        return Task.WhenAll(
+            FollowAsync(
+                "dotnet", options.Holders, $"outside={ensemble.ConnectionString}",
+                $"silos={(options.IsApplication ? options.Members : 0)}"),
+            FollowAsync(options.StockHolders, ensemble.ConnectionString));
+    }
 
     public IEnumerable<string> Lacking(long since) =>
         Volatile.Read(ref _programsHeard) < 2 ? ["the holders have not started"]

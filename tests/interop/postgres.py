@@ -1,6 +1,7 @@
 """A PostgreSQL server for tests."""
 
 import os
+import re
 import shutil
 import subprocess
 import tempfile
@@ -50,6 +51,12 @@ class Postgres:
 
     def load(self, dump):
         self._psql(f"--file={dump}")
+
+    def save(self, dump):
+        text = subprocess.run([PROGRAMS / "pg_dump", "--host=127.0.0.1", f"--port={self.port}", "--username=coord",
+                               "--no-owner", "postgres"], check=True, text=True, stdout=subprocess.PIPE).stdout
+        # An older psql does not know these two commands.
+        dump.write_text(re.sub(r"^\\(un)?restrict .*\n", "", text, flags=re.MULTILINE))
 
     def _psql(self, what):
         subprocess.run([PROGRAMS / "psql", "--host=127.0.0.1", f"--port={self.port}", "--username=coord", "--quiet",

@@ -6,15 +6,12 @@ tests/released has the records.
 
 import base64
 import contextlib
-import json
 import logging
 import os
 import re
 import shutil
 import sys
 import tempfile
-import types
-import unittest
 from pathlib import Path
 
 import compatibility
@@ -23,10 +20,9 @@ import postgres
 import real_stores
 import samples
 import servers
-import store_cluster
 import suite
 import zkwire
-from compatibility import NAMESPACE_PORT, connected, tree_of
+from compatibility import NAMESPACE_PORT, at, require_whole, restored, tree_of
 
 ARCHIVE = compatibility.RELEASED / "d314b170.tar.gz"
 SETTINGS = [*compatibility.SETTINGS[:-1], servers.PATIENT_ELECTIONS, servers.LONG_SESSIONS]
@@ -54,20 +50,6 @@ def on_this_machine(members, addresses):
 def write_key(file, key):
     file.touch(0o600)
     file.write_bytes(key)
-
-
-def at(*ports):
-    return types.SimpleNamespace(address=",".join(f"{zkwire.HOST}:{port}" for port in ports))
-
-
-def require_whole(part, *trees):
-    """The default tree, and the namespace if there is one, are as they were recorded, and take writes."""
-    for served, recorded in zip(trees, json.loads((part / "trees.json").read_text()), strict=True):
-        assert tree_of(served) == recorded
-        with connected(served) as client:
-            path, stat = client.create("/app/queue/entry-", sequence=True, include_data=True)
-        assert path == "/app/queue/entry-0000000005"
-        assert stat.czxid > max(znode["stat"][1] for znode in recorded.values()), "a fencing token went back"
 
 
 def free_namespace_port(recorded=NAMESPACE_PORT):
@@ -181,46 +163,6 @@ def test_add_coord(records):
     """the directories of `AddCoord` open with `UseCoordCluster` and `KeepClustering`, of three silos and of one"""
     keep_clustering(records / "add-coord", 3)
     keep_clustering(records / "add-coord-alone", 1)
-
-
-@contextlib.contextmanager
-def restored(part):
-    if lacking := postgres.missing("coord"):
-        raise unittest.SkipTest(lacking)
-    with postgres.Postgres() as database:
-        database.load(part / "database.sql")
-        yield database
-
-
-def own(part, kind, connection):
-    """An application with `AddCoord` and `GrainStorage` takes the log over."""
-    servers.build(store_cluster.PROGRAM)
-    store = types.SimpleNamespace(kind=kind, connection=connection)
-    settings = dict(setting.replace("Coord:", "set:").split("=", 1) for setting in compatibility.SETTINGS[:-1])
-    with real_stores.Redis() as clustering, \
-            store_cluster.Cluster(store, clustering, service="recorded", idle=True, **settings) as cluster:
-        silo = cluster.start()
-        cluster.await_each("holding")
-        require_whole(part, at(silo.client_port))
-
-
-def test_owner_on_redis(records):
-    """the rows of an application's owner that was killed need no step, on Redis"""
-    with real_stores.Redis() as redis:
-        # Redis listens before it has made its files, and answers afterwards.
-        assert redis.ask("PING") == "PONG"
-        redis.stop()
-        # Redis loads this file in place of its log.
-        shutil.copy(records / "owner-redis/dump.rdb", next(redis.folder.glob("appendonlydir/*.base.rdb")))
-        redis.start()
-        own(records / "owner-redis", "redis", redis.connection)
-
-
-@suite.long_only
-def test_owner_on_postgres(records):
-    """the rows of an application's owner need no step, on PostgreSQL"""
-    with restored(records / "owner-postgres") as database:
-        own(records / "owner-postgres", "postgres", database.setting().partition("=")[2])
 
 
 def move_replicas(part, before=lambda *_: None):

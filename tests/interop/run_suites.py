@@ -219,7 +219,7 @@ NEEDS = {
     "cli_tool.py": ("zookeeper",),
     "tutorial.py": ("python3-kazoo",),
     "removed_ways.py": ("python3-kazoo", "redis-server"),
-    "compatibility.py": ("python3-kazoo",),
+    "compatibility.py": ("python3-kazoo", "redis-server"),
     "monitoring.py": ("prometheus", "openssl"),
     "membership.py": ("openssl",),
     "hostile_peers.py": ("openssl",),

@@ -226,7 +226,7 @@ def test_released_rows(lab):
         return int(store.ask(f"SELECT {what} FROM OrleansStorage WHERE {condition}"))
 
     stored = compatibility.stored("owner-postgres")
-    _, part, _ = next(stored)
+    part = next(part for release, part, _ in stored if release == "d314b170")
     settings = {"set:" + name[len("Coord:"):]: value
                 for name, value in (setting.split("=", 1) for setting in compatibility.SETTINGS[:2])}
     with contextlib.closing(stored), real_stores.Postgres(part / "database.sql") as store, \

@@ -2,7 +2,6 @@
 """The image, and Helm's and Kustomize's manifests: before a real API server, then on a cluster of three nodes."""
 
 import contextlib
-import json
 import os
 import subprocess
 import sys
@@ -17,6 +16,8 @@ import suite
 import tools
 
 CHART = "deploy/helm/coord"
+# The chart, with the choice that it demands.
+OPEN = (CHART, "--set=settings.AllowAnonymous=any")
 IMAGE = Path(__file__).parent / "image"
 CLAIM = """
 apiVersion: v1
@@ -30,32 +31,32 @@ CERTIFICATES = {"tls.crt": "silos.pem", "tls.key": "silos-key.pem", "ca.crt": "c
 def test_rendered():
     """what Helm and Kustomize render is accepted by the API server, without a warning"""
     with cluster.ApiServer() as server:
-        server.helm("lint", "--strict", CHART)
+        server.helm("lint", "--strict", *OPEN)
         rendered = {
-            "helm": server.helm("template", "coord", CHART),
+            "helm": server.helm("template", "coord", *OPEN),
             "helm, standalone": server.helm(
-                "template", "coord", CHART, "--set", "host=standalone,clientCertificates.secret=c", "--set",
+                "template", "coord", *OPEN, "--set", "host=standalone,clientCertificates.secret=c", "--set",
                 "antiAffinity=preferred,settings.TickTimeMs=1000,storage.className=fast,podAnnotations.a=b"),
             "helm, ports": server.helm(
-                "template", "coord", CHART, "--set", "namespacePorts.first=2200,namespacePorts.last=2219"),
+                "template", "coord", *OPEN, "--set", "namespacePorts.first=2200,namespacePorts.last=2219"),
             "kustomize": server.run("kustomize", "build", "deploy/kubernetes/cluster"),
             "kustomize, standalone": server.run("kustomize", "build", "deploy/kubernetes/standalone"),
         }
         for name, text in rendered.items():
             said = server.kubectl("apply", "--dry-run=server", "--validate=strict", "--filename=-", text=text)
             assert said.count("(server dry run)") == len(said.splitlines()) == 5, f"{name}: {said}"
-        said = server.helm("install", "coord", CHART, "--set", "host=standalone,replicas=5", code=1)
+        said = server.helm("install", "coord", *OPEN, "--set", "host=standalone,replicas=5", code=1)
         assert "every silo votes" in said, said
-        said = server.helm("template", "coord", CHART, "--values=-", text="settings: {MaxUnsentBytes: 134217728}")
+        said = server.helm("template", "coord", *OPEN, "--values=-", text="settings: {MaxUnsentBytes: 134217728}")
         assert '"134217728"' in said, said
-        assert "no longer use a database" in server.helm("install", "coord", CHART, "--set=database.secret=db", code=1)
-        server.helm("install", "coord", CHART, "--set", "voters=1,replicas=1")
-        assert "only one silo" in server.helm("upgrade", "coord", CHART, "--set", "voters=1,replicas=3", code=1)
-        server.helm("upgrade", "coord", CHART, "--set", "voters=3,replicas=5")
+        assert "no longer use a database" in server.helm("install", "coord", *OPEN, "--set=database.secret=db", code=1)
+        server.helm("install", "coord", *OPEN, "--set", "voters=1,replicas=1")
+        assert "only one silo" in server.helm("upgrade", "coord", *OPEN, "--set", "voters=1,replicas=3", code=1)
+        server.helm("upgrade", "coord", *OPEN, "--set", "voters=3,replicas=5")
         for change in ("voters=5,replicas=5", "voters=3,replicas=3,host=standalone"):
-            said = server.helm("upgrade", "coord", CHART, "--set", change, code=1)
+            said = server.helm("upgrade", "coord", *OPEN, "--set", change, code=1)
             assert "began with host=orleans and voters=3" in said, said
-        upgrade = ("upgrade", "coord", CHART, "--set", "voters=3", "--set")
+        upgrade = ("upgrade", "coord", *OPEN, "--set", "voters=3", "--set")
         assert "would delete silos" in server.helm(*upgrade, "replicas=4", code=1)
         server.kubectl("create", "serviceaccount", "default")
         server.kubectl("label", "namespace", "coord", "pod-security.kubernetes.io/enforce-")
@@ -83,11 +84,11 @@ def set_ready(server, pod, status):
                    f'--patch={{"status": {{"conditions": [{{"type": "Ready", "status": "{status}"}}]}}}}')
 
 
-def render(values, template):
+def render(values, template, chart=OPEN):
     """One file of the chart, with values as a file has them."""
     done = subprocess.run(
-        [tools.find("helm", "kubernetes-helm"), "template", "coord", CHART, "--namespace=ns", "--kube-version=1.31.0",
-         "--values=-", f"--show-only=templates/{template}.yaml"],
+        [tools.find("helm", "kubernetes-helm"), "template", "coord", *chart, "--namespace=ns",
+         "--kube-version=1.31.0", "--values=-", f"--show-only=templates/{template}.yaml"],
         input=values, capture_output=True, text=True, cwd=servers.REPOSITORY)
     assert done.returncode == 0, done.stderr
     return " ".join(done.stdout.split())
@@ -108,18 +109,25 @@ def test_replacement_values():
 
 
 def test_anonymous_values():
-    """chart values: clients need no login only behind the network policy, or if a setting says so"""
-    assert "Coord__AllowAnonymous, value: any" in render("{}", "statefulset")
-    assert "AllowAnonymous" not in render("clientCertificates: {secret: theirs}", "statefulset")
-    no_policy = "networkPolicy: {enabled: false}\n"
-    pods = render(no_policy + "settings: {AllowAnonymous: 10.0.0.0/8}", "statefulset")
+    """chart values: the user must say who is served, also with the network policy"""
+    for login in ("clientCertificates: {secret: theirs}", "settings: {RequireAuth: sasl}"):
+        assert "AllowAnonymous" not in render(login, "statefulset", [CHART])
+    pods = render("settings: {AllowAnonymous: 10.0.0.0/8}", "statefulset", [CHART])
     assert pods.count("AllowAnonymous") == 1 and '"Coord__AllowAnonymous", value: "10.0.0.0/8"' in pods, pods
     try:
-        said = render(no_policy, "statefulset")
+        said = render("{}", "statefulset", [CHART])
     except AssertionError as refusal:
         assert "settings.AllowAnonymous" in str(refusal), refusal
     else:
         raise AssertionError(f"every pod may connect: {said}")
+
+
+def test_anonymous_bases():
+    """Kustomize's bases leave it to the user's config map who is served"""
+    for base in ("cluster", "standalone"):
+        built = subprocess.run([tools.find("kustomize"), "build", f"deploy/kubernetes/{base}"], check=True,
+                               capture_output=True, text=True, cwd=servers.REPOSITORY).stdout
+        assert "AllowAnonymous" not in built and "name: coord-settings" in built, built
 
 
 def test_namespace_port_values():
@@ -257,11 +265,10 @@ def test_kustomize(made):
     made.fresh_disks()
     with tempfile.TemporaryDirectory() as folder:
         base = os.path.relpath(servers.REPOSITORY / "deploy/kubernetes/cluster", os.path.realpath(folder))
-        patch = json.dumps([{"op": "add", "path": "/spec/template/spec/containers/0/env/-",
-                             "value": {"name": "Coord__TemporaryData", "value": "true"}}])
+        made.kubectl("create", "configmap", "coord-settings", "--from-literal=Coord__AllowAnonymous=10.0.1.0/24",
+                     "--from-literal=Coord__TemporaryData=true")
         (Path(folder) / "kustomization.yaml").write_text(
-            f"resources: [{base}]\nimages: [{{name: coord, newName: docker.io/library/coord, newTag: first}}]\n"
-            f"patches: [{{target: {{kind: StatefulSet}}, patch: '{patch}'}}]\n")
+            f"resources: [{base}]\nimages: [{{name: coord, newName: docker.io/library/coord, newTag: first}}]\n")
         made.kubectl("apply", "--kustomize", folder)
         rolled_out(made)
         made.kubectl("delete", "--kustomize", folder)
@@ -273,6 +280,6 @@ if __name__ == "__main__":
     report = suite.Report("kubernetes")
     suite.run_tests(report, options.match,
                     [test_cluster_values, test_backup_values, test_admin_tls_values, test_namespace_port_values,
-                     test_replacement_values, test_rendered])
+                     test_replacement_values, test_anonymous_values, test_anonymous_bases, test_rendered])
     suite.run_with(site(), report, options.match, [test_standalone, test_cluster, test_kustomize])
     sys.exit(report.finish())

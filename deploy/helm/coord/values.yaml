@@ -30,6 +30,13 @@ clientCertificates:
 
 # Other settings, with the names from docs/SETTINGS.md: `TickTimeMs: 1000`, `ClientTls:Port: 2281`.
 # With `AdminTls: true` alone, the admin port shows the certificate of `certificates`.
+#
+# Without `clientCertificates`, one of these must say who is served:
+#   AllowAnonymous: 10.0.1.0/24     the networks of clients without a login
+#   AllowAnonymous: any             whoever the network policy lets in; every pod, if your cluster enforces none
+#   RequireAuth: sasl               nobody without a login
+# If a service mesh's sidecar connects from 127.0.0.1, all clients seem to be in the silo's pod. Then set `RequireAuth`,
+# `AdminLogin: true` and `FourLetterWords: srvr`. Istio's 127.0.0.6 counts as another machine.
 settings: {}
 
 # Backups (docs/BACKUP.md). For a bucket, put `Backup:To: s3://BUCKET/PREFIX` into `settings`, and give the silos either
@@ -68,8 +75,6 @@ podAnnotations: {}
 # Only ZooKeeper clients need them. .NET, grains and `coord` name a namespace on port 2181.
 namespacePorts: {}
 
-# Clients that the policy lets in need no login, so your cluster's network must enforce policies. Otherwise turn this
-# off, and choose `clientCertificates`, or `AllowAnonymous` or `RequireAuth` in `settings`.
 networkPolicy:
   enabled: true
   # Namespaces with these labels can connect to the port for clients, and to the port with the metrics.

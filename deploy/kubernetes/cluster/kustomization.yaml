@@ -1,4 +1,6 @@
 # Three Orleans silos. Before: kubectl create namespace coord, and the secret coord-certificates (docs/DEPLOYMENT.md).
+# Say where clients without a login may come from. `any` is safe only if your cluster enforces network.yaml:
+#   kubectl -n coord create configmap coord-settings --from-literal=Coord__AllowAnonymous=10.0.1.0/24
 # Then: kubectl apply -k deploy/kubernetes/cluster -n coord
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

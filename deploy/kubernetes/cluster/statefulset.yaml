@@ -36,6 +36,9 @@ spec:
         - name: silo
           image: coord
           args: [up]
+          # Your settings. A silo does not start until they say who is served: see kustomization.yaml.
+          envFrom:
+            - configMapRef: {name: coord-settings, optional: true}
           env:
             - name: POD
               valueFrom:
@@ -57,8 +60,6 @@ spec:
                 fieldRef: {fieldPath: status.podIP}
             - {name: Coord__SiloPort, value: "11111"}
             - {name: Coord__GrainClientPort, value: "30000"}
-            # network.yaml decides who reaches the port for clients.
-            - {name: Coord__AllowAnonymous, value: any}
             - {name: Coord__AdminHosts, value: "*"}
             - {name: Coord__PeerTls__CertificateFile, value: /certificates/tls.crt}
             - {name: Coord__PeerTls__KeyFile, value: /certificates/tls.key}

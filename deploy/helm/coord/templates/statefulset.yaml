@@ -10,6 +10,11 @@
 {{- if (.Values.database).secret }}
 {{- fail "The silos no longer use a database. Remove database.secret, and follow the step for Voters in CHANGELOG.md." }}
 {{- end }}
+{{- /* Many clusters accept a network policy and do not enforce it, so the policy alone is no choice. */}}
+{{- $access := print (include "coord.setting" (list .Values "AllowAnonymous")) (include "coord.setting" (list .Values "RequireAuth")) }}
+{{- if not (or $access .Values.clientCertificates.secret) }}
+{{- fail "A client without a login can read and delete the znodes, so say where such clients may come from. Set settings.AllowAnonymous to the clients' networks, or to any if your cluster enforces network policies. Or require a login, with clientCertificates or settings.RequireAuth." }}
+{{- end }}
 {{- /* New pods with other first voters would start a second, empty ensemble behind the same service. */}}
 {{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "coord.name" .) }}
 {{- $isRunning := gt (int .status.replicas) 0 }}
@@ -141,13 +146,6 @@ spec:
                 fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}
             - {name: Coord__EnsembleName, value: {{ include "coord.name" . }}}
             - {name: Coord__Members, value: {{ include "coord.members" . | quote }}}
-            {{- end }}
-            {{- $access := print (include "coord.setting" (list .Values "AllowAnonymous")) (include "coord.setting" (list .Values "RequireAuth")) }}
-            {{- if not (or $access .Values.clientCertificates.secret) }}
-            {{- if not .Values.networkPolicy.enabled }}
-            {{- fail "Without the network policy, every pod could read and delete the znodes. Set settings.AllowAnonymous to the clients' networks, or to any. Or require a login, with clientCertificates or settings.RequireAuth." }}
-            {{- end }}
-            - {name: Coord__AllowAnonymous, value: any}
             {{- end }}
             - {name: Coord__AdminHosts, value: "*"}
             - {name: Coord__PeerTls__CertificateFile, value: /certificates/tls.crt}

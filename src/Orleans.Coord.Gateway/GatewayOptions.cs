@@ -18,7 +18,7 @@ public sealed record GatewayOptions
     /// <summary>Also listens on ::1, with the same port. It is not an error if that address is not available.</summary>
     public bool AlsoOnIPv6Loopback { get; init; }
 
-    /// <summary>Where clients without a login may come from, besides the loopback.</summary>
+    /// <summary>Where clients without a login may come from, besides 127.0.0.1 and ::1.</summary>
     public IReadOnlyList<IPNetwork> AnonymousNetworks { get; init; } = [];
 
     /// <summary>TLS for clients; null for none.</summary>

@@ -36,6 +36,7 @@ public sealed class StreamWireTests : IAsyncDisposable
     [InlineData("192.0.2.1:7", null, null, "cons", false)]
     [InlineData("192.0.2.1:7", "x509", "CN=a", "dump", true)]
     [InlineData("127.0.0.1:7", null, null, "dump", true)]
+    [InlineData("127.0.0.6:7", null, null, "dump", false)]
     public async Task A_client_that_is_carried_from_the_network_does_not_get_the_words_of_the_loopback(
         string client, string? scheme, string? id, string word, bool isAnswered)
     {

@@ -14,6 +14,8 @@ public sealed class AnonymousClientsTests
     [InlineData("any", "192.0.2.7", true)]
     [InlineData("none", "192.0.2.7", false)]
     [InlineData("", "192.0.2.7", false)]
+    [InlineData("", "127.0.0.2", true)]
+    [InlineData("none", "127.0.0.6", false)]
     public void The_setting_names_networks(string allowed, string client, bool isAllowed) => Assert.Equal(
         isAllowed,
         AnonymousClients.NetworksOf(Bind("AllowAnonymous=" + allowed))
@@ -39,6 +41,12 @@ public sealed class AnonymousClientsTests
     [InlineData(true, "ClientAddress=*", "ClientTls:Only=true", "ClientTls:Certificate=a", "ClientTls:Authorities=b")]
     [InlineData(
         false, "ClientAddress=*", "ClientTls:Only=true", "ClientTls:Certificate=a", "ClientTls:ClientAuth=none")]
+    [InlineData(false, "ClientAddress=*", "ClientTls:Port=2281", "ClientTls:Certificate=a", "ClientTls:Authorities=b")]
+    [InlineData(
+        false, "ClientAddress=*", "ClientTls:OnClientPort=true", "ClientTls:Certificate=a", "ClientTls:Authorities=b")]
+    [InlineData(
+        true, "ClientAddress=*", "ClientTls:Port=2281", "ClientTls:Certificate=a", "ClientTls:Authorities=b",
+        "AllowAnonymous=none")]
     public void A_port_on_the_network_needs_a_choice(bool starts, params string[] settings) =>
         Assert.Equal(starts, Record.Exception(() => AnonymousClients.RequireChoice(Bind(settings))) is null);
 

@@ -89,8 +89,7 @@ internal sealed class AdminAccess(IAdminAuthority? authority, IReadOnlyList<stri
 
     private async Task<(int Status, string Error)?> CheckLoginAsync(HttpContext context, AdminPolicy policy)
     {
-        bool isLocal = context.Connection.RemoteIpAddress is { } caller
-            && IPAddress.IsLoopback(caller.IsIPv4MappedToIPv6 ? caller.MapToIPv4() : caller);
+        bool isLocal = Loopback.IsThisMachine(context.Connection.RemoteIpAddress);
         bool needsReader = policy.IsBehindAdminLogin && (asksLogin || !(isLocal || policy.IsOpenToNetwork));
         if (!needsReader && !policy.NeedsAdministrator)
         {

@@ -91,7 +91,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
     private static IPEndPoint WithoutMapping(IPEndPoint client) =>
         client.Address.IsIPv4MappedToIPv6 ? new(client.Address.MapToIPv4(), client.Port) : client;
 
-    private bool IsStranger(IPAddress client) => !IPAddress.IsLoopback(client)
+    private bool IsStranger(IPAddress client) => !Loopback.IsThisMachine(client)
         && !gateway.Options.AnonymousNetworks.Any(network => network.Contains(client));
 
     private async Task RunAsync(ClientWire wire, IPEndPoint client, Admission admission, CancellationToken stopping)

@@ -38,7 +38,7 @@ internal sealed class FourLetterAnswers(ReportSource source)
     }
 
     private bool MayAsk(ClientConnection asker, string word) => _allowed.Contains(word)
-        && (word == "srvr" || !source.Options.KeepsWordsLocal || IPAddress.IsLoopback(asker.RemoteEndPoint.Address)
+        && (word == "srvr" || !source.Options.KeepsWordsLocal || Loopback.IsThisMachine(asker.RemoteEndPoint.Address)
             || asker.TransportIdentities.Any(static identity => identity != Authenticator.Stranger));
 
     private async Task<string> ComposeAsync(Report report, long argument, bool isCarried)

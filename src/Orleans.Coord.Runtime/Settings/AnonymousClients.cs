@@ -5,11 +5,13 @@ namespace Orleans.Coord.Runtime;
 /// <summary>The setting <c>Coord:AllowAnonymous</c>: where clients without a login may come from.</summary>
 internal static class AnonymousClients
 {
-    /// <summary>The networks besides the loopback.</summary>
+    /// <summary>The networks besides 127.0.0.1 and ::1.</summary>
     /// <exception cref="StartupException">The setting cannot be read.</exception>
     public static IPNetwork[] NetworksOf(CoordSettings settings) =>
         InputList.Split(settings.AllowAnonymous.ToLowerInvariant()) switch
         {
+            // Nothing from the network reaches such a port, so all its callers are on this machine.
+            [] when PeerSecurity.IsLoopback(settings.ClientAddress) => [IPNetwork.Parse("127.0.0.0/8")],
             ["none"] => [],
             ["any"] => [new(IPAddress.Any, 0), new(IPAddress.IPv6Any, 0)],
             var networks => [.. networks.Select(Parse)],
@@ -24,16 +26,16 @@ internal static class AnonymousClients
         // Any client passes digest and ip.
         bool requiresLogin = Authentication.Split(settings.RequireAuth) is { Length: > 0 } schemes
             && !schemes.Any(static scheme => scheme is "digest" or "ip");
-        bool takesCertificates = settings.ClientTls is { IsOn: true, ClientAuth: not "none", Authorities.Length: > 0 };
+        bool needsCertificate = settings.ClientTls is { Only: true, ClientAuth: "need", Authorities.Length: > 0 };
         if (!IPAddress.IsLoopback(ListenAddress.Parse(settings).Address)
-            && InputList.Split(settings.AllowAnonymous) is [] && !requiresLogin && !takesCertificates)
+            && InputList.Split(settings.AllowAnonymous) is [] && !requiresLogin && !needsCertificate)
         {
             throw new StartupException(
                 "The port for clients is open to the network, and a client without a login can read and delete all "
                 + "znodes that no access control list protects. Say where such clients may come from, with "
                 + (isInApplication ? "Settings[\"AllowAnonymous\"]" : "--allow or Coord:AllowAnonymous")
                 + ": networks such as 10.0.0.0/8, any, or none for this machine only. Or require a login, with "
-                + "Coord:RequireAuth=sasl or with clients' certificates (Coord:ClientTls)."
+                + "Coord:RequireAuth=sasl or x509, or with clients' certificates and Coord:ClientTls:Only."
                 + (settings.RequireAuth.Length > 0 ? " Any client passes the schemes digest and ip." : ""));
         }
     }

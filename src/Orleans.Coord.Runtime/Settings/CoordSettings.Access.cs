@@ -37,7 +37,8 @@ internal sealed partial record CoordSettings
     [Setting(
         "Where clients without a login may come from, besides this machine: networks such as `10.0.0.0/8,fd00::/8`, "
         + "`any` or `none`. A silo whose port is open to a network needs this, `RequireAuth`, or clients' "
-        + "certificates. A `digest` is a login only if it is a super user's. Short form: `--allow`")]
+        + "certificates with `ClientTls:Only`. A `digest` is a login only if it is a super user's. Short form: "
+        + "`--allow`")]
     public string AllowAnonymous { get; init; } = "";
 
     [Setting(

@@ -2,9 +2,11 @@ using System.Net;
 using System.Security.Claims;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Authentication;
+using Microsoft.AspNetCore.Authorization;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
 using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Diagnostics;
 using Orleans.Coord.Testing;
@@ -72,9 +74,11 @@ public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
         await ServeAsync(await StartAsync("service"));
         int port = _http.BaseAddress!.Port;
         Assert.Equal(HttpStatusCode.OK, (await AskAsync("jobs", header: ("Host", $"localhost:{port}"))).Status);
+        // Aspire's proxy listens on another port.
+        Assert.Equal(HttpStatusCode.OK, (await AskAsync("jobs", header: ("Host", "localhost:5000"))).Status);
         (string, string)[] foreign =
         [
-            ("Host", $"shop.example:{port}"), ("Host", "localhost"), ("X-Forwarded-For", "127.0.0.1"),
+            ("Host", $"shop.example:{port}"), ("X-Forwarded-For", "127.0.0.1"),
             ("X-Forwarded-Proto", "https"), ("Forwarded", "for=127.0.0.1"), ("Via", "1.1 proxy"),
             ("Sec-Fetch-Site", "cross-site"), ("Sec-Fetch-Site", "same-site"),
         ];
@@ -100,6 +104,49 @@ public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
         (HttpStatusCode status, JsonNode body) = await AskAsync("jobs");
         Assert.Equal(HttpStatusCode.Forbidden, status);
         Assert.Contains("RequireAuthorization", (string?)body["error"], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Production", "none", false)]
+    [InlineData("Staging", "anonymous", false)]
+    [InlineData("Production", "fallback", false)]
+    [InlineData("Production", "signed in", false)]
+    [InlineData("Development", "signed in", false)]
+    [InlineData("Production", "named signed in", false)]
+    [InlineData("Production", "group signed in", false)]
+    [InlineData("Production", "role by default", true)]
+    [InlineData("Production", "named role", true)]
+    [InlineData("Production", "role of the group", true)]
+    public async Task Outside_development_it_needs_a_policy_and_a_login_alone_is_none(
+        string environment, string policy, bool isServed)
+    {
+        AuthorizationPolicy support = new AuthorizationPolicyBuilder().RequireRole("support").Build();
+        CoordDataSource coord = await StartAsync("service");
+        WebApplication app = Build(coord, environment, services => services.AddAuthorization(all =>
+        {
+            all.AddPolicy("staff", support);
+            all.AddPolicy("customer", static customer => customer.RequireAuthenticatedUser());
+            all.DefaultPolicy = policy == "role by default" ? support : all.DefaultPolicy;
+            all.FallbackPolicy = policy == "fallback" ? support : null;
+        }));
+        RouteGroupBuilder group = app.MapGroup("");
+        IEndpointConventionBuilder dashboard = group.MapCoordDashboard();
+        _ = policy switch
+        {
+            "anonymous" => dashboard.RequireAuthorization("staff").AllowAnonymous(),
+            "signed in" or "role by default" => dashboard.RequireAuthorization(),
+            "named signed in" => dashboard.RequireAuthorization("customer"),
+            "named role" => dashboard.RequireAuthorization("staff"),
+            "group signed in" => group.RequireAuthorization(),
+            "role of the group" => group.RequireAuthorization(support),
+            _ => dashboard,
+        };
+        await ListenAsync(app);
+
+        (HttpStatusCode status, JsonNode body) =
+            await AskAsync("znode?path=/a", """{"action": "create"}""", ("Role", "support"));
+        Assert.Equal(isServed ? HttpStatusCode.OK : HttpStatusCode.Forbidden, status);
+        Assert.Equal(!isServed, $"{body["error"]}".Contains("policy.RequireRole", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -154,12 +201,7 @@ public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
         CoordDataSource coord, string? role = null, IPAddress? caller = null,
         Action<CoordDashboardOptions>? options = null, Action<IServiceCollection>? services = null)
     {
-        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new());
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
-        builder.Services.AddSingleton(coord).AddRouting().AddAuthorization()
-            .AddAuthenticationCore(static login => login.AddScheme<RoleHeader>(login.DefaultScheme = "role", null));
-        services?.Invoke(builder.Services);
-        WebApplication app = Started(builder.Build());
+        WebApplication app = Build(coord, "Development", services);
         app.Use((context, next) =>
         {
             context.Connection.RemoteIpAddress = caller ?? context.Connection.RemoteIpAddress;
@@ -171,6 +213,21 @@ public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
             dashboard.RequireAuthorization(policy => policy.RequireRole(role));
         }
 
+        await ListenAsync(app);
+    }
+
+    private WebApplication Build(CoordDataSource coord, string environment, Action<IServiceCollection>? services)
+    {
+        WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new() { EnvironmentName = environment });
+        builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        builder.Services.AddSingleton(coord).AddRouting().AddAuthorization()
+            .AddAuthenticationCore(static login => login.AddScheme<RoleHeader>(login.DefaultScheme = "role", null));
+        services?.Invoke(builder.Services);
+        return Started(builder.Build());
+    }
+
+    private async Task ListenAsync(WebApplication app)
+    {
         await app.StartAsync().Soon();
         _http.BaseAddress = new Uri(app.Urls.Single() + "/coord/api/");
     }

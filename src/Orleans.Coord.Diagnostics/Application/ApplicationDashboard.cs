@@ -2,8 +2,10 @@ using System.Diagnostics;
 using System.Net;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Authorization;
+using Microsoft.AspNetCore.Authorization.Infrastructure;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Client.Hosting;
 
 namespace Orleans.Coord.Diagnostics;
@@ -26,12 +28,12 @@ internal sealed class ApplicationDashboard(string? clientKey, bool isReadOnly) :
     public override string NameOf(HttpContext context) =>
         context.User.Identity?.Name ?? $"the dashboard on {Environment.MachineName}";
 
-    public override (int Status, string Reason)? Refuse(HttpContext context, bool isFile)
+    public override async ValueTask<(int Status, string Reason)?> RefuseAsync(HttpContext context, bool isFile)
     {
-        if (!HasPolicy(context) && !IsLocal(context))
+        if (WhyClosed(context, await PolicyOfAsync(context)) is { } reason)
         {
-            return (StatusCodes.Status403Forbidden, "This dashboard answers only on its own machine, and not through "
-                + "a proxy. To let others in, call RequireAuthorization on the result of MapCoordDashboard.");
+            return (StatusCodes.Status403Forbidden, $"{reason} Say who may use it, for instance with "
+                + "MapCoordDashboard().RequireAuthorization(policy => policy.RequireRole(\"support\")).");
         }
 
         // A browser sends the application's cookies with the requests of any site's page. Only our own page can add a
@@ -45,31 +47,56 @@ internal sealed class ApplicationDashboard(string? clientKey, bool isReadOnly) :
                 "Requests from pages of other sites are refused. A change needs the header X-Requested-With.");
     }
 
-    // The application's fallback policy does not count, because it may admit every customer.
-    private static bool HasPolicy(HttpContext context) => context.GetEndpoint()?.Metadata is { } metadata
-        && metadata.GetMetadata<IAllowAnonymous>() is null
-        && metadata.Any(static item => item is IAuthorizeData or AuthorizationPolicy);
+    private static string? WhyClosed(HttpContext context, AuthorizationPolicy? policy)
+    {
+        if (policy is not null)
+        {
+            return policy.Requirements.All(static one => one is DenyAnonymousAuthorizationRequirement)
+                ? "This dashboard's policy admits everybody who has signed in, so each customer could change the tree."
+                : null;
+        }
 
-    // The host's name counts too, because another site can give its own name the address 127.0.0.1.
+        // A proxy on this machine can hide all its signs, so the caller's address proves nothing in production.
+        return context.RequestServices.GetRequiredService<IHostEnvironment>().IsDevelopment() && IsLocal(context)
+            ? null
+            : "This dashboard has no policy, so it answers only in the environment Development, to a browser on its "
+                + "own machine.";
+    }
+
+    // What ASP.NET Core demands of the caller: the endpoint's policies, its groups', and perhaps the default one. The
+    // application's fallback policy does not count, because it was not written with the dashboard in mind.
+    private static async Task<AuthorizationPolicy?> PolicyOfAsync(HttpContext context)
+    {
+        EndpointMetadataCollection metadata = context.GetEndpoint()?.Metadata ?? EndpointMetadataCollection.Empty;
+        if (metadata.GetMetadata<IAllowAnonymous>() is not null
+            || !metadata.Any(static item => item is IAuthorizeData or AuthorizationPolicy))
+        {
+            return null;
+        }
+
+        AuthorizationPolicy? combined = await AuthorizationPolicy.CombineAsync(
+            context.RequestServices.GetRequiredService<IAuthorizationPolicyProvider>(),
+            metadata.GetOrderedMetadata<IAuthorizeData>(), metadata.GetOrderedMetadata<AuthorizationPolicy>());
+        IEnumerable<IAuthorizationRequirement> ofAttributes = metadata
+            .GetOrderedMetadata<IAuthorizationRequirementData>().SelectMany(static one => one.GetRequirements());
+        return combined is null ? null : new([.. combined.Requirements, .. ofAttributes], []);
+    }
+
+    // The host's name counts too, because another site can give its own name the address 127.0.0.1. Its port does not,
+    // because Aspire puts a proxy before each application.
     private static bool IsLocal(HttpContext context)
     {
-        var host = new HostString(context.Request.Headers.Host.ToString());
-        bool isLocalName = host.Host == "localhost" || host.Host.EndsWith(".localhost", StringComparison.Ordinal)
-            || (IPAddress.TryParse(host.Host, out IPAddress? address) && IPAddress.IsLoopback(address));
-        return context.Connection.RemoteIpAddress is { } caller && IPAddress.IsLoopback(caller)
-            && isLocalName && !IsProxied(context, host);
+        string host = new HostString(context.Request.Headers.Host.ToString()).Host;
+        bool isLocalName = host == "localhost" || host.EndsWith(".localhost", StringComparison.Ordinal)
+            || (IPAddress.TryParse(host, out IPAddress? address) && IPAddress.IsLoopback(address));
+        return Loopback.IsThisMachine(context.Connection.RemoteIpAddress) && isLocalName && !IsProxied(context.Request);
     }
 
-    // A proxy on this machine makes every caller look local. It adds a header, or passes on the port that its caller
-    // named, or speaks HTTP/1.0, as nginx does by default. No browser does any of these.
-    private static bool IsProxied(HttpContext context, HostString host)
-    {
-        HttpRequest request = context.Request;
-        return HttpProtocol.IsHttp10(request.Protocol)
-            || (host.Port ?? (request.IsHttps ? 443 : 80)) != context.Connection.LocalPort
-            || request.Headers.Keys.Any(static name =>
-                Array.Exists(_proxyHeaders, start => name.StartsWith(start, StringComparison.OrdinalIgnoreCase)));
-    }
+    // A tunnel to a developer's machine makes every caller look local. It adds a header, or speaks HTTP/1.0, as nginx
+    // does by default. No browser does either.
+    private static bool IsProxied(HttpRequest request) => HttpProtocol.IsHttp10(request.Protocol)
+        || request.Headers.Keys.Any(static name =>
+            Array.Exists(_proxyHeaders, start => name.StartsWith(start, StringComparison.OrdinalIgnoreCase)));
 
     private CoordDataSource SourceOf(HttpContext context) =>
         CoordServiceCollectionExtensions.SourceOf(context.RequestServices, clientKey);

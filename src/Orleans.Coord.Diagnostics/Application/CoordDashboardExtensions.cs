@@ -10,8 +10,8 @@ public static class CoordDashboardExtensions
 {
     /// <summary>
     /// Serves the dashboard: locks, jobs and the tree, as the application's own client may see and change them. Call
-    /// <c>RequireAuthorization</c> on the result to say who may use it. Without that it answers only a browser on the
-    /// application's own machine.
+    /// <c>RequireAuthorization</c> on the result to say who may use it, with a policy that asks for more than a login.
+    /// Without one it answers only in the environment Development, to a browser on the application's own machine.
     /// </summary>
     /// <param name="endpoints">The application. It needs a <see cref="CoordDataSource"/>.</param>
     /// <param name="pattern">Where to serve it.</param>

@@ -63,17 +63,20 @@ internal sealed class DashboardEndpoints(DashboardHost host)
             "This is not a valid path: it must begin with a slash, and must not end with one");
     }
 
-    private RequestDelegate Guard(RequestDelegate answer, bool isFile = false) => context =>
+    private RequestDelegate Guard(RequestDelegate answer, bool isFile = false) => async context =>
     {
         context.Response.Headers.CacheControl = isFile ? "no-cache" : "no-store";
         DashboardFiles.AddHeaders(context.Response);
-        if (host.Refuse(context, isFile) is not var (status, reason))
+        if (await host.RefuseAsync(context, isFile) is not var (status, reason))
         {
-            return answer(context);
+            await answer(context);
+            return;
         }
 
         JsonObject failure = Failure(context, status, reason);
-        return isFile ? DashboardFiles.WriteAsync(context, reason + "\n") : DashboardFiles.WriteAsync(context, failure);
+        await (isFile
+            ? DashboardFiles.WriteAsync(context, reason + "\n")
+            : DashboardFiles.WriteAsync(context, failure));
     };
 
     private async Task<JsonObject> ExplainAsync(HttpContext context, Func<HttpContext, Task<JsonObject>> compose)

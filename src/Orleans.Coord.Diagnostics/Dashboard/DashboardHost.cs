@@ -30,7 +30,7 @@ internal abstract class DashboardHost
     /// <summary>Why a request is refused, with the status; null if it is not.</summary>
     /// <param name="context">The request.</param>
     /// <param name="isFile">Whether it asks for a file of the page, which has no data.</param>
-    public virtual (int Status, string Reason)? Refuse(HttpContext context, bool isFile) => null;
+    public abstract ValueTask<(int Status, string Reason)?> RefuseAsync(HttpContext context, bool isFile);
 
     /// <summary>Composes and sends the answer to a read.</summary>
     public virtual async Task SendAsync(HttpContext context, string name, Func<Task<JsonObject>> compose) =>

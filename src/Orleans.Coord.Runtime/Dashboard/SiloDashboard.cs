@@ -55,9 +55,10 @@ internal sealed class SiloDashboard(ReportSource source, AdminAnswers answers, I
         return caller.Credentials.Split(':') is [var user, _, ..] ? user : $"an administrator at {caller.Address}";
     }
 
-    public override (int Status, string Reason)? Refuse(HttpContext context, bool isFile) => CallerOf(context) is null
-        ? (StatusCodes.Status400BadRequest, $"The header {IdentityHeader} cannot be read")
-        : null;
+    public override ValueTask<(int Status, string Reason)?> RefuseAsync(HttpContext context, bool isFile) => new(
+        CallerOf(context) is null
+            ? (StatusCodes.Status400BadRequest, $"The header {IdentityHeader} cannot be read")
+            : null);
 
     // The first two are short, and must not wait behind lists.
     public override Task SendAsync(HttpContext context, string name, Func<Task<JsonObject>> compose) =>

@@ -45,19 +45,19 @@ internal sealed class EnsembleDashboard(CommandContext command, AdminLink? admin
 
     public override string NameOf(HttpContext context) => $"{Environment.UserName}@{Environment.MachineName}";
 
-    public override (int Status, string Reason)? Refuse(HttpContext context, bool isFile)
+    public override ValueTask<(int Status, string Reason)?> RefuseAsync(HttpContext context, bool isFile)
     {
         IHeaderDictionary headers = context.Request.Headers;
         string self = $"127.0.0.1:{context.Connection.LocalPort}";
         if (headers.Host != self
             || !PageOrigin.IsOwn($"http://{self}", headers.Origin.ToString(), headers["Sec-Fetch-Site"].ToString()))
         {
-            return (StatusCodes.Status403Forbidden, "Open the address that `coord dashboard` has printed.");
+            return new((StatusCodes.Status403Forbidden, "Open the address that `coord dashboard` has printed."));
         }
 
         bool isKnown = CryptographicOperations.FixedTimeEquals(
             Encoding.UTF8.GetBytes(headers.Authorization.ToString()), Encoding.UTF8.GetBytes("Bearer " + Token));
-        return isFile || isKnown ? null : (StatusCodes.Status401Unauthorized, "The token is wrong.");
+        return new(isFile || isKnown ? null : (StatusCodes.Status401Unauthorized, "The token is wrong."));
     }
 
     public override async Task<string?> WhyRefusedAsync() => Health.WhyRefused(

@@ -28,7 +28,8 @@ internal static class CoordClientSettings
             [nameof(CoordClientOptions.MaxRequestBytes)] = (o, s) => o.MaxRequestBytes = Number(s),
             [nameof(CoordClientOptions.MaxReplyBytes)] = (o, s) => o.MaxReplyBytes = Number(s),
             [nameof(CoordClientOptions.WatchBufferCapacity)] = (o, s) => o.WatchBufferCapacity = Number(s),
-            [nameof(CoordClientOptions.Tls)] = ReadTls,
+            [nameof(CoordClientOptions.DefaultAcl)] = (o, s) => o.DefaultAcl = Entries(s),
+            [nameof(CoordClientOptions.Tls)] = static (_, _) => { },
             ["KerberosService"] = (o, s) => o.Auth.Add(CoordAuth.Kerberos(
                 string.IsNullOrWhiteSpace(s.Value) ? throw Bad(s, "a service's name such as zookeeper") : s.Value)),
             ["User"] = static (_, _) => { },
@@ -38,9 +39,11 @@ internal static class CoordClientSettings
     /// <summary>Sets what the section contains, and leaves the rest.</summary>
     /// <param name="section">The section.</param>
     /// <param name="options">Receive the settings.</param>
+    /// <param name="whole">The application's configuration, whose sources override each other in their order.</param>
     /// <param name="ofOthers">Names in the section that somebody else reads.</param>
     /// <exception cref="InvalidOperationException">A setting is unknown or cannot be read.</exception>
-    public static void Read(IConfiguration section, CoordClientOptions options, params string[] ofOthers)
+    public static void Read(
+        IConfiguration section, CoordClientOptions options, IConfiguration? whole = null, params string[] ofOthers)
     {
         foreach (IConfigurationSection setting in section.GetChildren()
             .ExceptBy(ofOthers, static child => child.Key, StringComparer.OrdinalIgnoreCase))
@@ -52,6 +55,13 @@ internal static class CoordClientSettings
             }
 
             read(options, setting);
+        }
+
+        if (section.GetSection(nameof(options.Tls)) is var tls && tls.Exists())
+        {
+            options.Tls = CoordTlsSettings.Read(tls, (whole as IConfigurationRoot)?.Providers ?? []);
+            // Whoever writes Tls=false has chosen plain text.
+            options.AllowPlainPassword = options.Tls is null;
         }
 
         string? user = section["User"];
@@ -67,11 +77,18 @@ internal static class CoordClientSettings
         }
     }
 
-    // Whoever writes Tls=false has chosen plain text.
-    private static void ReadTls(CoordClientOptions options, IConfigurationSection setting)
+    private static IReadOnlyList<Acl> Entries(IConfigurationSection setting)
     {
-        options.Tls = CoordTlsSettings.Read(setting);
-        options.AllowPlainPassword = options.Tls is null;
+        try
+        {
+            return AclText.ParseAll([setting.Value ?? ""]) is [_, ..] entries
+                ? entries
+                : throw Bad(setting, "one text with entries such as x509:CN=shop:cdrwa, separated by commas");
+        }
+        catch (FormatException e)
+        {
+            throw new InvalidOperationException($"'{setting.Path}' cannot be read: {e.Message}", e);
+        }
     }
 
     private static TimeSpan Time(IConfigurationSection setting) =>

@@ -109,7 +109,7 @@ public static class CoordServiceCollectionExtensions
                     provider.GetService<IConfiguration>()?.GetConnectionString(connectionName);
                 if (section is not null)
                 {
-                    CoordClientSettings.Read(section, options);
+                    CoordClientSettings.Read(section, options, provider.GetService<IConfiguration>());
                 }
 
                 configure?.Invoke(options);

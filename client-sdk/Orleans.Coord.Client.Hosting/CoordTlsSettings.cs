@@ -20,18 +20,16 @@ internal static class CoordTlsSettings
     private static readonly string[] Names =
         [CaFile, CertificateFile, KeyFile, Password, TargetHost, CheckRevocation];
 
+    /// <param name="setting">The setting <c>Tls</c>.</param>
+    /// <param name="sources">The configuration's sources, of which the last one wins; none if they are unknown.</param>
     /// <returns>Null for no encryption.</returns>
     /// <exception cref="InvalidOperationException">A setting is unknown, or a file cannot be used.</exception>
-    public static SslClientAuthenticationOptions? Read(IConfigurationSection setting)
+    public static SslClientAuthenticationOptions? Read(
+        IConfigurationSection setting, IEnumerable<IConfigurationProvider> sources)
     {
-        // One source of the configuration may give the value, and another one the section.
-        bool hasParts = setting.GetChildren().Any();
-        if (setting.Value is not null && !CoordClientSettings.Truth(setting))
+        if (setting.Value is not null && !CoordClientSettings.Truth(setting) && !IsOverridden(setting, [.. sources]))
         {
-            return hasParts
-                ? throw new InvalidOperationException(
-                    $"'{setting.Path}' is false, but it has settings below it. Set it to true, or remove them.")
-                : null;
+            return null;
         }
 
         if (setting.GetChildren().FirstOrDefault(IsUnknown) is { } unknown)
@@ -55,6 +53,22 @@ internal static class CoordTlsSettings
                 ? Using(setting, CertificateFile, () => Load(certificate, setting[KeyFile], setting[Password]))
                 : null,
         };
+    }
+
+    // One source may say false, and another one name a file. The later one counts, as for any other setting.
+    private static bool IsOverridden(IConfigurationSection setting, List<IConfigurationProvider> sources)
+    {
+        if (!setting.GetChildren().Any())
+        {
+            return false;
+        }
+
+        int ofValue = sources.FindLastIndex(source => source.TryGet(setting.Path, out _));
+        int ofParts = sources.FindLastIndex(source => source.GetChildKeys([], setting.Path).Any());
+        return ofValue >= 0 && ofParts >= 0 && ofValue != ofParts
+            ? ofParts > ofValue
+            : throw new InvalidOperationException(
+                $"'{setting.Path}' is false, but it has settings below it. Set it to true, or remove them.");
     }
 
     private static bool IsUnknown(IConfigurationSection child) =>

@@ -73,6 +73,13 @@ public static class CoordPersistenceExtensions
                 ?? provider.GetRequiredService<IGrainStorageSerializer>(),
             provider.GetRequiredService<IActivatorProvider>(),
             provider.GetRequiredService<IOptions<CoordGrainStorageOptions>>().Value.DeleteStateOnClear));
+        silo.Services.AddTransient<IConfigurationValidator>(provider => new StorageValidator(provider, name));
         return silo;
+    }
+
+    // Orleans creates a storage only for the first grain that uses it, but wrong options should stop the start.
+    private sealed class StorageValidator(IServiceProvider services, string name) : IConfigurationValidator
+    {
+        public void ValidateConfiguration() => services.GetRequiredKeyedService<IGrainStorage>(name);
     }
 }

@@ -29,7 +29,8 @@ internal sealed class CoordClusteringProvider : IProviderBuilder<ISiloBuilder>, 
     internal static void SetServers(
         IServiceProvider provider, IConfigurationSection section, CoordClientOptions options)
     {
-        CoordClientSettings.Read(section, options, "ProviderType", "ConnectionName", "ServiceKey");
+        CoordClientSettings.Read(
+            section, options, provider.GetService<IConfiguration>(), "ProviderType", "ConnectionName", "ServiceKey");
         string? name = section["ConnectionName"] ?? section["ServiceKey"];
         options.ConnectionString = section["ConnectionString"]
             ?? (name is null ? null : provider.GetRequiredService<IConfiguration>().GetConnectionString(name))

@@ -84,7 +84,7 @@ internal sealed class ZnodeReminderTable(CoordDataSource clients, string root) :
             return (true, EtagOf(made.Value.Stat));
         }
 
-        await client.EnsureFolderAsync(root, $"{root}/{BucketOf(entry.GrainId)}", cancellationToken)
+        await client.EnsureFolderAsync(root, $"{root}/{BucketOf(entry.GrainId)}", acl: null, cancellationToken)
             .ConfigureAwait(false);
         return (false, null);
     });

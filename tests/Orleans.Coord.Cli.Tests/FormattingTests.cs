@@ -91,7 +91,7 @@ public sealed class FormattingTests
     [InlineData("world:anyone:x")]
     [InlineData(":id:r")]
     public void Other_entries_are_refused(string text) =>
-        Assert.Equal(ExitCode.Usage, Assert.Throws<CliException>(() => AclText.Parse(text)).Code);
+        Assert.Equal(ExitCode.Usage, Assert.Throws<CliException>(() => AclCommand.Parse([text])).Code);
 
     [Theory]
     [InlineData("*.json", "/config/db.json", true)]

@@ -39,6 +39,8 @@ public sealed class SettingsTests
     [InlineData("SessionTimeout", "soon", "'SessionTimeout' is 'soon'; it must be a duration with a unit")]
     [InlineData("MaxReplyBytes", "1k", "'MaxReplyBytes' is '1k'; it must be a whole number")]
     [InlineData("ShuffleServers", "1", "'ShuffleServers' is '1'; it must be true or false")]
+    [InlineData("DefaultAcl", "x509:CN=a", "'DefaultAcl' cannot be read: 'x509:CN=a' is not an access control entry")]
+    [InlineData("DefaultAcl:0", "auth::r", "'DefaultAcl' is ''; it must be one text")]
     [InlineData("User", "ann", "'User' and 'Password' go together")]
     [InlineData("Tls:Certificate", "a.pem", "'Tls:Certificate' is not a setting of the client's TLS. It has CaFile")]
     [InlineData("Tls:CaFile", "/nowhere/ca.pem", "'Tls:CaFile' is '/nowhere/ca.pem', which cannot be used")]
@@ -57,6 +59,17 @@ public sealed class SettingsTests
         var error = Assert.Throws<InvalidOperationException>(
             () => Read(("Tls", value), ("Tls:CaFile", "/nowhere/ca.pem")));
         Assert.StartsWith(message, error.Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--Coord:Tls=false", "--Coord:Tls:TargetHost=coord", true)]
+    [InlineData("--Coord:Tls:TargetHost=coord", "--Coord:Tls=false", false)]
+    public void The_later_source_says_whether_there_is_TLS(string earlier, string later, bool hasTls)
+    {
+        IConfigurationRoot whole = new ConfigurationBuilder().AddCommandLine([earlier]).AddCommandLine([later]).Build();
+        var options = new CoordClientOptions();
+        CoordClientSettings.Read(whole.GetSection("Coord"), options, whole);
+        Assert.Equal((hasTls, !hasTls), (options.Tls?.TargetHost == "coord", options.AllowPlainPassword));
     }
 
     [Fact]

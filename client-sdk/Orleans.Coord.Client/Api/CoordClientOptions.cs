@@ -12,6 +12,8 @@ namespace Orleans.Coord.Client;
 /// </summary>
 public sealed class CoordClientOptions
 {
+    private static readonly IReadOnlyList<Acl> _open = [Acl.Open];
+
     private TimeSpan? _disconnectGrace;
 
     /// <summary>
@@ -125,7 +127,7 @@ public sealed class CoordClientOptions
     /// <summary>
     /// The access control list for znodes created without one. By default everybody may do everything.
     /// </summary>
-    public IReadOnlyList<Acl> DefaultAcl { get; set; } = [Acl.Open];
+    public IReadOnlyList<Acl> DefaultAcl { get; set; } = _open;
 
     /// <summary>How many requests may be queued or unanswered at a time. Further calls wait. Default 16,384.</summary>
     public int MaxPendingRequests { get; set; } = 16_384;
@@ -180,6 +182,9 @@ public sealed class CoordClientOptions
 
     /// <summary>Whether a callback chooses the server, so that the client does not know which one it has.</summary>
     internal bool HasCallback => ConnectCallback is not null || GrainCallback is not null;
+
+    /// <summary>Whether the user has chosen <see cref="DefaultAcl"/>, be it the open one.</summary>
+    internal bool HasOwnAcl => !ReferenceEquals(DefaultAcl, _open);
 
     private ConnectionStringParts Parts => ConnectionStringParts.Of(ConnectionString);
 

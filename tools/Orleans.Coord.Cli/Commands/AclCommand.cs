@@ -14,6 +14,20 @@ internal sealed class AclCommand : CliCommand
 
     /// <inheritdoc/>
     public override IReadOnlyList<CliCommand> Parts { get; } = [new AclGetCommand(), new AclSetCommand()];
+
+    /// <summary>Reads the entries of a command line.</summary>
+    /// <exception cref="CliException">One cannot be read.</exception>
+    public static IReadOnlyList<Acl> Parse(string[] entries)
+    {
+        try
+        {
+            return AclText.ParseAll(entries);
+        }
+        catch (FormatException e)
+        {
+            throw CliException.Usage(e.Message);
+        }
+    }
 }
 
 /// <summary><c>coord acl get</c>.</summary>
@@ -96,7 +110,7 @@ internal sealed class AclSetCommand : CliCommand
     public override async Task<int> RunAsync(CommandContext context)
     {
         string path = context.Path(_path);
-        IReadOnlyList<Acl> acl = AclText.ParseAll(context.Get(_entries) ?? []);
+        IReadOnlyList<Acl> acl = AclCommand.Parse(context.Get(_entries) ?? []);
         ClusterData.WarnIfNamed(context, path);
         List<string> paths = context.Get(_recursive)
             ? (await ClusterData.ListUnsparedAsync(context, path, "reading znodes")).ConvertAll(static one => one.Path)

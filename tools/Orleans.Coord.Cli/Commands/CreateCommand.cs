@@ -70,7 +70,7 @@ internal sealed class CreateCommand : CliCommand
             context.Get(_ephemeral), context.Get(_sequential), context.Get(_container), ttl is not null);
         byte[] data = await DataInput.ReadAsync(context, context.Get(_data));
         string[] entries = context.Get(_acl) ?? [];
-        IReadOnlyList<Acl>? acl = entries.Length > 0 ? AclText.ParseAll(entries) : null;
+        IReadOnlyList<Acl>? acl = entries.Length > 0 ? AclCommand.Parse(entries) : null;
         CreatedZnode made;
         try
         {

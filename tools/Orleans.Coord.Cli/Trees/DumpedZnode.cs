@@ -73,19 +73,9 @@ internal sealed record DumpedZnode(
             : throw new FormatException("\"dataBase64\" is not valid base64.");
     }
 
-    private static Acl[]? AclOf(DumpLine line)
+    private static Acl[]? AclOf(DumpLine line) => line.Texts("acl") switch
     {
-        try
-        {
-            return line.Texts("acl") switch
-            {
-                [] => throw new FormatException("\"acl\" is empty. Leave it out for a znode that is open to all."),
-                var entries => entries?.Select(AclText.Parse).ToArray(),
-            };
-        }
-        catch (CliException e)
-        {
-            throw new FormatException(e.Message, e);
-        }
-    }
+        [] => throw new FormatException("\"acl\" is empty. Leave it out for a znode that is open to all."),
+        var entries => entries?.Select(AclText.Parse).ToArray(),
+    };
 }

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace Orleans.Coord.Cli;
+namespace Orleans.Coord.Client;
 
 /// <summary>Access control entries as <c>SCHEME:ID:PERMISSIONS</c>, the way ZooKeeper's tools write them.</summary>
 internal static partial class AclText
@@ -21,7 +21,7 @@ internal static partial class AclText
     /// <summary>
     /// Reads an entry. The id may contain colons, as with <c>digest</c>, and is empty for <c>auth</c>.
     /// </summary>
-    /// <exception cref="CliException">It cannot be read.</exception>
+    /// <exception cref="FormatException">It cannot be read.</exception>
     public static Acl Parse(string text)
     {
         text = text.Trim();
@@ -30,7 +30,7 @@ internal static partial class AclText
         string letters = text[(last + 1)..].ToLowerInvariant();
         if (first <= 0 || last == first || letters.Any(letter => !Letters.Contains(letter)))
         {
-            throw CliException.Usage(
+            throw new FormatException(
                 $"'{text}' is not an access control entry. Write SCHEME:ID:PERMISSIONS, for instance world:anyone:r or "
                 + "auth::cdrwa; the permissions are c(reate), d(elete), r(ead), w(rite) and a(dmin).");
         }

@@ -1,7 +1,7 @@
 namespace Orleans.Coord.Testing;
 
 /// <summary>Clients that wait as long as a busy machine needs.</summary>
-internal static class PatientClient
+public static class PatientClient
 {
     public static Task<CoordClient> ConnectAsync(string servers)
     {

@@ -5,11 +5,11 @@ namespace Orleans.Coord.Testing;
 /// <summary>A server for each test, which deletes empty containers at once, and two applications that use it.</summary>
 public abstract class WithOneServer : IAsyncLifetime
 {
-    private protected CoordTestServer Server { get; private set; } = null!;
+    protected CoordTestServer Server { get; private set; } = null!;
 
-    private protected CoordDataSource Source { get; private set; } = null!;
+    protected CoordDataSource Source { get; private set; } = null!;
 
-    private protected CoordClient Other { get; private set; } = null!;
+    protected CoordClient Other { get; private set; } = null!;
 
     public async Task InitializeAsync()
     {
@@ -25,10 +25,10 @@ public abstract class WithOneServer : IAsyncLifetime
         await Server.DisposeAsync();
     }
 
-    private protected static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
+    protected static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
-    private protected static string Text(ReadOnlyMemory<byte> data) => Encoding.UTF8.GetString(data.Span);
+    protected static string Text(ReadOnlyMemory<byte> data) => Encoding.UTF8.GetString(data.Span);
 
-    private protected Task ChildrenAsync(string path, int count) => Eventually.TrueAsync(
+    protected Task ChildrenAsync(string path, int count) => Eventually.TrueAsync(
         async () => ((await Other.ExistsAsync(path))?.NumChildren ?? 0) == count, $"{path} has {count} children");
 }

@@ -72,15 +72,13 @@ public sealed class CoordPartitioner : ICoordPartitioner
             caller.RunAsync(() => work(partition, handle, lost));
     }
 
-    /// <summary>
-    /// The partitions of one worker for a given set of workers: every n-th, by the order of the names.
-    /// </summary>
-    internal static IEnumerable<int> ShareOf(string worker, IReadOnlyList<string> workers, int partitions)
-    {
-        string[] sorted = [.. workers.Order(StringComparer.Ordinal)];
-        int place = Array.IndexOf(sorted, worker);
-        return place < 0 ? [] : Enumerable.Range(0, partitions).Where(i => i % sorted.Length == place);
-    }
+    /// <summary>The partitions of one worker for a given set of workers.</summary>
+    internal static IEnumerable<int> ShareOf(string worker, IReadOnlyList<string> workers, int partitions) =>
+        Assignment.Of(Enumerable.Range(0, partitions).Select(NameOf), workers)
+            .Where(partition => partition.Value.FirstOrDefault() == worker)
+            .Select(static partition => int.Parse(partition.Key, CultureInfo.InvariantCulture));
+
+    private static string NameOf(int partition) => partition.ToString(CultureInfo.InvariantCulture);
 
     // With another number of partitions, the same work belongs to another lock. So a worker waits while an older one
     // has another number. Older workers can only leave, so none that works must ever stop for this reason. A worker
@@ -113,7 +111,9 @@ public sealed class CoordPartitioner : ICoordPartitioner
         CancellationToken cancellationToken)
     {
         var workers = new CoordGroup(client, _workers) { NeedsOwners = true };
-        byte[] partitions = Encoding.UTF8.GetBytes(Partitions.ToString(CultureInfo.InvariantCulture));
+        // Workers of 0.5.0 tell only the number, and divide the partitions in another way. Together with them, some
+        // partitions would be nobody's. The added word makes both kinds of worker take turns, as two numbers do.
+        byte[] partitions = Encoding.UTF8.GetBytes($"{NameOf(Partitions)} rendezvous");
         CoordHandle membership =
             await workers.JoinAsync(worker, partitions, null, cancellationToken).ConfigureAwait(false);
         await using (membership.ConfigureAwait(false))
@@ -138,7 +138,6 @@ public sealed class CoordPartitioner : ICoordPartitioner
             }
             finally
             {
-                await leave.CancelAsync().ConfigureAwait(false);
                 await StopAsync(running, [.. running.Keys]).ConfigureAwait(false);
             }
         }
@@ -161,12 +160,8 @@ public sealed class CoordPartitioner : ICoordPartitioner
     // The new workers wait for the locks, so all partitions stop at once and are awaited afterwards.
     private static async Task StopAsync(Dictionary<int, Share> running, List<int> doomed)
     {
-        foreach (int partition in doomed)
-        {
-            await running[partition].Stop.CancelAsync().ConfigureAwait(false);
-        }
-
         List<Share> stopped = doomed.ConvertAll(partition => running[partition]);
+        await TokenThreads.CancelAsync(stopped.Select(static share => share.Stop)).ConfigureAwait(false);
         doomed.ForEach(partition => running.Remove(partition));
         try
         {
@@ -183,7 +178,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
         ICoordClient client, int partition, Func<int, CoordHandle, CancellationToken, Task> work,
         CancellationTokenSource leave, CancellationToken cancellationToken)
     {
-        string path = Paths.Join(_locks, partition.ToString(CultureInfo.InvariantCulture));
+        string path = Paths.Join(_locks, NameOf(partition));
         try
         {
             bool lost = true;
@@ -209,7 +204,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
         }
         catch
         {
-            await leave.CancelAsync().ConfigureAwait(false);
+            await TokenThreads.CancelAsync(leave).ConfigureAwait(false);
             throw;
         }
     }

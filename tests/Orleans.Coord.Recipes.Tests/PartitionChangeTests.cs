@@ -11,11 +11,11 @@ public sealed class PartitionChangeTests : WithOneServer
         using CancellationTokenSource first = new(), second = new(), rest = new();
         Task[] old = [await StartAsync("a", 2, 1, first.Token), await StartAsync("b", 2, 2, second.Token)];
         Task[] next = [await StartAsync("c", 4, 3, rest.Token), await StartAsync("d", 4, 4, rest.Token)];
-        await WorksAsync("a0 b1");
+        await WorksAsync("ab");
         await first.CancelAsync();
-        await WorksAsync("b0 b1");
+        await WorksAsync("bb");
         await second.CancelAsync();
-        await WorksAsync("c0 c2 d1 d3");
+        await WorksAsync("ccdd");
         await rest.CancelAsync();
         foreach (Task worker in old.Concat(next))
         {
@@ -38,7 +38,32 @@ public sealed class PartitionChangeTests : WithOneServer
         }
 
         Task WorksAsync(string expected) => Eventually.TrueAsync(
-            () => expected == string.Join(' ', working.Keys.Select(static key => key.Worker + key.Partition).Order()),
+            () => expected == string.Concat(working.Keys.Select(static key => key.Worker).Order()),
             $"the work is {expected}");
+    }
+
+    [Fact]
+    public async Task A_worker_that_divides_by_the_remainder_does_all_the_work_until_it_leaves()
+    {
+        // Such a worker tells only its number, and counts only the workers that tell the same.
+        CoordGroup workers = Source.CreateGroup("/p/workers");
+        CoordHandle old = await workers.JoinAsync("old", Bytes("4"));
+        int begun = 0;
+        using var stop = new CancellationTokenSource();
+        Task run = new CoordPartitioner(Source, "/p", 4).RunAsync(
+            "new",
+            (_, _, lost) =>
+            {
+                Interlocked.Increment(ref begun);
+                return Task.Delay(Timeout.Infinite, lost);
+            },
+            stop.Token);
+        await ChildrenAsync("/p/workers", 2);
+        Assert.NotEqual("4", Text((await workers.GetMembersAsync())[0].Data));
+        Assert.Equal(0, begun);
+        await old.DisposeAsync();
+        await ChildrenAsync("/p/locks", 4);
+        await stop.CancelAsync();
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => run.Soon());
     }
 }

@@ -1,0 +1,98 @@
+using System.Runtime.CompilerServices;
+using System.Text;
+
+namespace Orleans.Coord.Client.Hosting;
+
+/// <summary>The keys of one class of work. They are the children of one znode, so one watch follows them all.</summary>
+internal static class WorkKeys
+{
+    /// <summary>The most keys of one class.</summary>
+    public const int MaxKeys = 10_000;
+
+    /// <summary>The longest key, in UTF-8.</summary>
+    public const int MaxKeyBytes = 1000;
+
+    // Each add counts the keys before it writes. So this is also how far a session's adds can pass the limit.
+    private const int ConcurrentAdds = 32;
+
+    private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, true);
+    private static readonly ConditionalWeakTable<object, SemaphoreSlim> Gates = new();
+
+    /// <summary>The name of a key's znode.</summary>
+    /// <exception cref="ArgumentException">The key is null, too long, or has half of a surrogate pair.</exception>
+    public static string NameOf(string key)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        int bytes;
+        try
+        {
+            bytes = Strict.GetByteCount(key);
+        }
+        catch (EncoderFallbackException e)
+        {
+            throw new ArgumentException("A key is text, but this one has half of a surrogate pair.", nameof(key), e);
+        }
+
+        return bytes <= MaxKeyBytes ? ZnodeName.Escaped(key) : throw new ArgumentException(
+            $"A key has at most {MaxKeyBytes} bytes in UTF-8, but this one has {bytes}. Use an id or a hash.",
+            nameof(key));
+    }
+
+    /// <summary>The key of a znode; null if no key has that name, as when it was made by hand.</summary>
+    public static string? KeyOf(string name)
+    {
+        string key = name == ZnodeName.Escaped("") ? "" : Uri.UnescapeDataString(name);
+        return ZnodeName.Escaped(key) == name && Encoding.UTF8.GetByteCount(key) <= MaxKeyBytes ? key : null;
+    }
+
+    /// <summary>The keys among a znode's children.</summary>
+    public static IEnumerable<string> KeysOf(ZnodeChildren? children) =>
+        (children?.Names ?? []).Select(KeyOf).OfType<string>();
+
+    /// <summary>Reads all keys, sorted.</summary>
+    public static async Task<IReadOnlyList<string>> ListAsync(
+        CoordClient client, string folder, CancellationToken cancellationToken) =>
+    [
+        .. KeysOf(await client.TryGetChildrenAsync(folder, ReadMode.Linearizable, cancellationToken)
+            .ConfigureAwait(false)).Order(StringComparer.Ordinal),
+    ];
+
+    /// <summary>Adds a key. Returns false if it was there, also at the limit and in a full tree.</summary>
+    /// <param name="client">The session.</param>
+    /// <param name="folder">The parent of the keys. It may be missing.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="create">Creates the znode at the given path. It returns false if that exists.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="CoordException">The class has <see cref="MaxKeys"/> keys.</exception>
+    public static async Task<bool> AddAsync(
+        CoordClient client, string folder, string key, Func<string, Task<bool>> create,
+        CancellationToken cancellationToken)
+    {
+        string path = $"{folder}/{NameOf(key)}";
+        SemaphoreSlim gate = Gates.GetValue(client.Session, static _ => new(ConcurrentAdds));
+        await gate.WaitAsync(cancellationToken).ConfigureAwait(false);
+        try
+        {
+            if (await client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false)
+                is not null)
+            {
+                return false;
+            }
+
+            Stat? keys = await client.ExistsAsync(folder, cancellationToken).ConfigureAwait(false);
+            if (keys?.NumChildren >= MaxKeys)
+            {
+                throw new CoordException(
+                    CoordErrorCode.QuotaExceeded, folder,
+                    $"The key was not added, because {folder} has {MaxKeys} keys, which is the limit for one class. "
+                    + "Remove keys, or let each key do the work of several.");
+            }
+
+            return await create(path).ConfigureAwait(false);
+        }
+        finally
+        {
+            gate.Release();
+        }
+    }
+}

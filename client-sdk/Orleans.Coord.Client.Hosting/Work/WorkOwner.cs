@@ -1,0 +1,42 @@
+using System.Text;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace Orleans.Coord.Client.Hosting;
+
+/// <summary>
+/// Keeps two applications from sharing a name of work by accident. They would share its lock, so one of them would wait
+/// in silence. The first application writes its id into a znode.
+/// </summary>
+internal static class WorkOwner
+{
+    /// <summary>The id of an application whose work names no other.</summary>
+    public static string ApplicationOf(IServiceProvider services) =>
+        services.GetService<IHostEnvironment>()?.ApplicationName is { Length: > 0 } name
+            ? name
+            : AppDomain.CurrentDomain.FriendlyName;
+
+    /// <summary>Gives the work to the application, unless another has it. Returns the id of its owner.</summary>
+    public static async Task<string> ClaimAsync(
+        CoordClient client, string path, string application, CancellationToken cancellationToken)
+    {
+        var record = new CoordValue(client, path);
+        while (true)
+        {
+            ZnodeData? stored = await record.GetAsync(cancellationToken).ConfigureAwait(false);
+            if (stored is { Data.IsEmpty: false })
+            {
+                return stored.GetText();
+            }
+
+            await record.TrySetAsync(Encoding.UTF8.GetBytes(application), stored, cancellationToken)
+                .ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Why another application cannot have the work, and the cure.</summary>
+    public static string Refusal(string owner, string application) =>
+        $"It belongs to the application '{owner}', and this is '{application}'. If it is other work, give it another "
+        + "name. If the application was renamed, or both share the work, set Application in its options to "
+        + $"\"{owner}\"";
+}

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Orleans.Coord.Cli;
 using Orleans.Coord.Tree;
 using Command = System.CommandLine.Command;
 

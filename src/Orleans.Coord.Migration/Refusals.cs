@@ -15,5 +15,10 @@ internal static class Refusals
             Console.Error.WriteLine("coord: " + e.Message);
             return 1;
         }
+        catch (Exception e) when (Failures.Explain(e) is { } explained)
+        {
+            Console.Error.WriteLine("coord: " + explained.Message);
+            return 1;
+        }
     }
 }

@@ -43,7 +43,7 @@ internal sealed class DataFolder : IDisposable
     public DataFolder With(string name, LogBuilder log) => With(name, log.Build());
 
     public ImportedTree Read(long leastZxid = 0, bool ignoresDigest = false) =>
-        ZooKeeperFiles.Read(_folder, null, leastZxid, ignoresDigest, new ProgressBar(_said));
+        ZooKeeperFiles.Read(_folder, null, leastZxid, ignoresDigest, new Cli.ProgressLine(null, "") { Notes = _said });
 
     public string Refusal() => Assert.Throws<StartupException>(() => Read()).Message;
 

@@ -31,7 +31,7 @@ internal sealed class FakeZooKeeper(int leaves) : IDisposable
     public Task ImportAsync(Action<LiveZooKeeper> use, string? spool = null) => ServeAsync(address =>
     {
         using LiveMirror mirror = LiveMirror.Open(spool);
-        var progress = new ProgressBar(TextWriter.Null);
+        var progress = new Cli.ProgressLine(null, "");
         using var live =
             new LiveZooKeeper(LiveZooKeeper.Connect(address, []), mirror, "/", progress) { UsesMultiRead = true };
         use(live);

@@ -154,12 +154,13 @@ public sealed class LinuxDiskTests : IDisposable
     }
 
     [Fact]
-    public void A_renamed_file_is_synced()
+    public void An_open_file_that_was_renamed_is_not_taken_for_a_deleted_one()
     {
         using IDiskFile file = _disk.Create(_folder["a"]);
         _disk.Rename(_folder["a"], _folder["b"]);
         file.Write(0, [1]);
         file.Sync();
+        Assert.Equal([1], File.ReadAllBytes(_folder["b"]));
     }
 
     [Fact]

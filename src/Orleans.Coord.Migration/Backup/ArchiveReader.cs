@@ -52,7 +52,7 @@ internal sealed class ArchiveReader(IBackupStore store, ArchiveLine line, string
         {
             try
             {
-                await using (FileStream copy = Import.PrivateFiles.Open(scratch, FileMode.Create, 1 << 16))
+                await using (FileStream copy = PrivateFile.Open(scratch, FileMode.Create, 1 << 16))
                 {
                     await store.GetAsync(snapshot.Name, copy, cancellationToken);
                 }

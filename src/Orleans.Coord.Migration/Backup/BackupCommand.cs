@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Orleans.Coord.Cli;
 using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Runtime.Backup;
 using Orleans.Coord.Tree;

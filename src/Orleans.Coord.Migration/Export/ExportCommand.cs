@@ -1,5 +1,6 @@
 using System.CommandLine;
-using Orleans.Coord.Cli;
+using System.Text;
+using Orleans.Coord.Jute;
 using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Tree;
 
@@ -91,7 +92,7 @@ internal static class ExportCommand
             (null, { } file, null) when toData is not null && to is null =>
                 Write(SavedState.OfSnapshot(file), toData),
             (null, null, { } source) when toData is null && to is not null =>
-                Copy(name is null ? source : Locate(source, name, parsed), to, parsed),
+                CopyAsync(source, name, to, parsed).GetAwaiter().GetResult(),
             _ => throw new StartupException(
                 "Pass --from-data FOLDER or --from-snapshot FILE with --to-data FOLDER, or --from HOST:PORT with --to "
                 + "HOST:PORT."),
@@ -118,46 +119,77 @@ internal static class ExportCommand
             + $"behind {ephemerals} ephemeral znodes; ZooKeeper's digest {ZooKeeperDigest.Of(machine.Visit):x}";
     }
 
-    private static string Locate(string silo, string name, ParseResult parsed)
+    private static ConnectionSettings SettingsOf(string server, string[] auth) => new()
     {
-        try
-        {
-            var settings = new ConnectionSettings
-            {
-                Servers = ServerAddress.ParseList(silo).Servers,
-                Auth = [.. LiveZooKeeper.Credentials(parsed, Auth, silo).Select(ConnectionSettings.ParseAuth)],
-                AllowsPlainText = true,
-            };
-            NamespaceOption.LocateAsync(settings, name, default).GetAwaiter().GetResult();
-            return silo + LiveZooKeeper.NamespaceMark + name;
-        }
-        catch (Exception e) when (Failures.Explain(e) is { } explained)
-        {
-            throw new StartupException(explained.Message, e);
-        }
-    }
+        Servers = ServerAddress.ParseList(server).Servers,
+        Auth = [.. auth.Select(ConnectionSettings.ParseAuth)],
+        AllowsPlainText = true,
+    };
 
-    private static string Copy(string source, string to, ParseResult parsed)
+    private static async Task<string> CopyAsync(string source, string? name, string to, ParseResult parsed)
     {
         string top = parsed.GetValue(Subtree)!;
-        if (!ZnodePath.IsValid(System.Text.Encoding.UTF8.GetBytes(top)))
+        if (!ZnodePath.IsValid(Encoding.UTF8.GetBytes(top)))
         {
             throw new StartupException($"--subtree {top} must be a path, such as /app.");
         }
 
         string[] auth = LiveZooKeeper.Credentials(parsed, Auth, source, to);
-        using var progress = new ProgressBar(Console.Error);
+        if (name is not null)
+        {
+            await NamespaceOption.LocateAsync(SettingsOf(source, auth), name, default);
+            source += LiveZooKeeper.NamespaceMark + name;
+        }
+
+        using var progress = ProgressLine.OfProcess("reading znodes");
         var live = new LiveImport(source, auth, null, 0, progress) { Top = top };
         TreeImport tree = live.ReadTree();
-        if (!tree.Contains(System.Text.Encoding.UTF8.GetBytes(top)))
+        if (!tree.Contains(Encoding.UTF8.GetBytes(top)))
         {
             throw new StartupException($"There is no znode {top} at {source}.");
         }
 
-        using ZooKeeperConnection target = LiveZooKeeper.Connect(to, auth);
-        var copy = new SubtreeCopy(target, top, parsed.GetValue(Overwrite));
-        copy.Run(tree);
-        return $"copied {top} from {source} to {to}: {copy.Created} znodes created, {copy.Present} were there, the "
-            + $"data of {copy.Overwritten} replaced; {tree.EphemeralCount} ephemeral znodes left behind";
+        progress.Dispose();
+        await using var target = new Link(SettingsOf(to, auth));
+        return $"copied {top} from {source} to {to}: "
+            + $"{await WriteAsync(tree, top, target, parsed.GetValue(Overwrite))}; "
+            + $"{tree.EphemeralCount} ephemeral znodes left behind";
+    }
+
+    // Znodes that exist with the same data are no conflict, so the command can be repeated.
+    private static async Task<string> WriteAsync(TreeImport tree, string top, Link target, bool overwrites)
+    {
+        List<DumpedZnode> znodes = [];
+        tree.Visit((in VisitedZnode znode) =>
+        {
+            string path = Encoding.UTF8.GetString(znode.Path);
+            if (path != "/" && !Diagnostics.Znodes.IsWithin(path, "/zookeeper") && znode.Owner.Session == 0)
+            {
+                var acl = new JuteReader(znode.Acl);
+                znodes.Add(new(path, "persistent", znode.Data, acl.ReadAcl(), TimeToLive: null));
+            }
+        });
+        var writer = new TreeWriter(target, "/", Existing.Skip, default);
+        using var progress = ProgressLine.OfProcess("copying");
+        await writer.WriteAsync(znodes, hidden: null, progress);
+
+        List<DumpedZnode> others = [];
+        foreach (DumpedZnode znode in znodes.Where(one => writer.Skipped > 0 && Diagnostics.Znodes.IsWithin(one.Below, top)))
+        {
+            Client.ZnodeData present = await target.AskAsync((client, limit) => client.GetAsync(znode.Below, limit), default);
+            others.AddRange(present.Data.Span.SequenceEqual(znode.Data.Span) ? [] : [znode]);
+        }
+
+        if (others.Count > 0 && !overwrites)
+        {
+            throw new StartupException(
+                $"{others.Count} znodes exist already with other data, for instance "
+                + $"{string.Join(", ", others.Take(5).Select(one => one.Below))}; {writer.Created} others were "
+                + "created. Delete the existing ones, or replace their data with --overwrite.");
+        }
+
+        await Task.WhenAll(others.Select(znode => target.AskAsync(
+            (client, limit) => client.SetAsync(znode.Below, znode.Data, cancellationToken: limit), default)));
+        return $"{writer.Created} znodes created, {writer.Skipped} were there, the data of {others.Count} replaced";
     }
 }

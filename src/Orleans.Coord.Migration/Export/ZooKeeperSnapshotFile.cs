@@ -35,7 +35,7 @@ internal sealed class ZooKeeperSnapshotFile
         Directory.CreateDirectory(folder);
         string file = Path.Combine(folder, $"snapshot.{machine.LastApplied:x}");
         string aside = file + ".tmp";
-        using (FileStream output = PrivateFiles.Open(aside, FileMode.CreateNew, 1 << 16))
+        using (FileStream output = PrivateFile.Open(aside, FileMode.CreateNew, 1 << 16))
         {
             new ZooKeeperSnapshotFile(output).Write(machine);
             DurableFile.Sync(output);

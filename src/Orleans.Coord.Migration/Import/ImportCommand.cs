@@ -1,5 +1,4 @@
 using System.CommandLine;
-using Orleans.Coord.Cli;
 using Orleans.Coord.Migration.Export;
 using Orleans.Coord.Tree;
 
@@ -107,7 +106,7 @@ internal static class ImportCommand
     {
         bool isCheck = parsed.GetValue(Check);
         var data = NewData.Of(parsed, isCheck);
-        using var progress = new ProgressBar(Console.Error);
+        using var progress = ProgressLine.OfProcess("reading znodes");
         string? spool = isCheck ? null : data.Beside(".import");
         ImportedTree tree = ReadAndJudge(parsed, spool, progress);
         data.Write(tree.Machine, progress.Say);
@@ -127,7 +126,7 @@ internal static class ImportCommand
         }
 
         using NamespaceRestore restore = await NamespaceRestore.PrepareAsync(context, RestoreKind.Import);
-        using var progress = new ProgressBar(Console.Error);
+        using var progress = ProgressLine.OfProcess("reading znodes");
         ImportedTree tree = ReadAndJudge(context.Parsed, spool: null, progress);
         bool isCheck = context.Get(Check);
         if (!isCheck)
@@ -139,14 +138,14 @@ internal static class ImportCommand
         Console.WriteLine(tree.Report(isCheck ? "checked" : "imported"));
     }
 
-    private static ImportedTree ReadAndJudge(ParseResult parsed, string? spool, ProgressBar progress)
+    private static ImportedTree ReadAndJudge(ParseResult parsed, string? spool, ProgressLine progress)
     {
         ImportedTree tree = Read(parsed, spool, progress);
         progress.Dispose();
         return ForeignTree.FaultOf(tree.Machine) is { } fault ? throw new StartupException(fault) : tree;
     }
 
-    private static ImportedTree Read(ParseResult parsed, string? spool, ProgressBar progress)
+    private static ImportedTree Read(ParseResult parsed, string? spool, ProgressLine progress)
     {
         long leastZxid = parsed.GetValue(LeastZxid);
         string? folder = parsed.GetValue(FromData);

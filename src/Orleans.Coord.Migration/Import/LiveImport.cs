@@ -4,7 +4,7 @@ namespace Orleans.Coord.Migration.Import;
 
 /// <summary>Imports from a live ZooKeeper once, or follows it until the operator ends the import.</summary>
 internal sealed class LiveImport(
-    string source, string[] auth, string? spoolFile, long leastZxid, ProgressBar progress)
+    string source, string[] auth, string? spoolFile, long leastZxid, ProgressLine progress)
 {
     private const string NoDigest = "no digest of ZooKeeper's to compare";
     private const string StillChanges = "The source does not stop changing: stop its writers first.";

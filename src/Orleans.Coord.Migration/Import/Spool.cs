@@ -90,7 +90,7 @@ internal sealed class Spool : IDisposable
     /// <summary>Closes the file.</summary>
     public void Dispose() => _file.Dispose();
 
-    private static FileStream OpenFile(string path, FileMode mode) => PrivateFiles.Open(path, mode, 1 << 20);
+    private static FileStream OpenFile(string path, FileMode mode) => PrivateFile.Open(path, mode, 1 << 20);
 
     private static byte[]? ReadRecord(JuteInput input) =>
         input.ReadBuffer() is { Length: > 0 } record && input.ReadInt() == (int)Crc32C.Compute(0, record)

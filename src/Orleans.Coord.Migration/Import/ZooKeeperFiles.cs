@@ -24,7 +24,7 @@ internal static class ZooKeeperFiles
     /// <param name="seen">A zxid that the running ZooKeeper has shown. The files must reach it.</param>
     /// <exception cref="StartupException">There is nothing to read, it is damaged, or something is missing.</exception>
     public static ImportedTree Read(
-        string data, string? logs, long leastZxid, bool ignoresDigest, ProgressBar progress, long seen = 0)
+        string data, string? logs, long leastZxid, bool ignoresDigest, ProgressLine progress, long seen = 0)
     {
         string snapshots = FolderOf(data);
         string transactions = FolderOf(logs ?? data);
@@ -87,7 +87,7 @@ internal static class ZooKeeperFiles
     }
 
     private static (NumberedFile? File, ZooKeeperSnapshot? Snapshot) ReadSnapshot(
-        string folder, List<NumberedFile> passedOver, ProgressBar progress)
+        string folder, List<NumberedFile> passedOver, ProgressLine progress)
     {
         List<NumberedFile> files = NumberedFile.All(folder, "snapshot.");
         var reasons = new List<string>();
@@ -145,7 +145,7 @@ internal static class ZooKeeperFiles
         return epoch;
     }
 
-    private static void ReportUnknownFiles(string folder, ProgressBar progress)
+    private static void ReportUnknownFiles(string folder, ProgressLine progress)
     {
         string[] known = [.. NumberedFile.All(folder, "snapshot.").Concat(NumberedFile.All(folder, "log."))
             .Select(static file => file.Name), .. Others];

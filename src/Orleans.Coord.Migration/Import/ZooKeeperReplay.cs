@@ -12,7 +12,7 @@ namespace Orleans.Coord.Migration.Import;
 /// <param name="tree">The tree.</param>
 /// <param name="from">The zxid after which changes may be missing; 0 for all.</param>
 /// <param name="progress">Shown to the operator.</param>
-internal sealed class ZooKeeperReplay(TreeImport tree, long from, ProgressBar progress)
+internal sealed class ZooKeeperReplay(TreeImport tree, long from, ProgressLine progress)
 {
     private const int EpochBits = 32;
     private const int MaxNamed = 3;

@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using Orleans.Coord.Cli;
 using Orleans.Coord.Migration.Export;
 
 namespace Orleans.Coord.Migration.Recovery;

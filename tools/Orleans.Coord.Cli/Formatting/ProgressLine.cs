@@ -12,7 +12,8 @@ internal sealed class ProgressLine(Func<IAnsiConsole>? console, string what) : I
     private static readonly TimeSpan _firstAfter = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _every = TimeSpan.FromMilliseconds(100);
 
-    private readonly TaskCompletionSource _ended = new();
+    private readonly Lock _gate = new();
+    private TaskCompletionSource _ended = new();
     private Thread? _drawing;
     private long _count;
     private long _done;
@@ -20,6 +21,20 @@ internal sealed class ProgressLine(Func<IAnsiConsole>? console, string what) : I
 
     /// <summary>The number of items to process; 0 while it is unknown.</summary>
     public long Total { get; set; }
+
+    /// <summary>Where <see cref="Say"/> prints.</summary>
+    public TextWriter Notes { get; init; } = TextWriter.Null;
+
+    /// <summary>A bar and notes on the standard error of this process.</summary>
+    public static ProgressLine OfProcess(string what) =>
+        new(Console.IsErrorRedirected ? null : Terminal.OfProcess().RichError, what) { Notes = Console.Error };
+
+    /// <summary>Prints a line of its own. The bar is gone until there is progress again.</summary>
+    public void Say(string line)
+    {
+        Dispose();
+        Notes.WriteLine("coord: " + line);
+    }
 
     /// <summary>Shows how many items are done.</summary>
     public void Show(long done) => Show(done, done, Total);
@@ -31,11 +46,14 @@ internal sealed class ProgressLine(Func<IAnsiConsole>? console, string what) : I
     public void Show(long count, long done, long whole)
     {
         (_count, _done, _whole) = (count, done, whole);
-        if (console is not null && _drawing is null)
+        lock (_gate)
         {
-            // On its own thread, the bar also moves while the work waits for a server.
-            _drawing = new Thread(Draw) { IsBackground = true };
-            _drawing.Start();
+            if (console is not null && _drawing is null)
+            {
+                // On its own thread, the bar also moves while the work waits for a server.
+                _drawing = new Thread(Draw) { IsBackground = true };
+                _drawing.Start();
+            }
         }
     }
 
@@ -54,8 +72,12 @@ internal sealed class ProgressLine(Func<IAnsiConsole>? console, string what) : I
     /// <summary>Clears the line.</summary>
     public void Dispose()
     {
-        _ended.TrySetResult();
-        _drawing?.Join();
+        lock (_gate)
+        {
+            _ended.SetResult();
+            _drawing?.Join();
+            (_ended, _drawing) = (new(), null);
+        }
     }
 
     private void Draw()

@@ -9,6 +9,12 @@ internal static class PrivateFile
     public static FileStream Create(string path) =>
         Open(path, new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write });
 
+    /// <summary>Opens a file for reading and writing. If it is new, nobody else can read it at any moment.</summary>
+    public static FileStream Open(string path, FileMode mode, int bufferBytes) => Open(path, new FileStreamOptions
+    {
+        Mode = mode, Access = FileAccess.ReadWrite, Share = FileShare.None, BufferSize = bufferBytes,
+    });
+
     /// <summary>Opens a temporary file, which is gone when it is closed, or when the process is killed.</summary>
     public static FileStream Temporary()
     {
@@ -87,7 +93,7 @@ internal static class PrivateFile
 
     private static FileStream Open(string path, FileStreamOptions options)
     {
-        if (!OperatingSystem.IsWindows())
+        if (!OperatingSystem.IsWindows() && options.Mode != FileMode.Open)
         {
             options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         }

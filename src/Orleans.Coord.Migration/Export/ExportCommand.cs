@@ -163,7 +163,7 @@ internal static class ExportCommand
         tree.Visit((in VisitedZnode znode) =>
         {
             string path = Encoding.UTF8.GetString(znode.Path);
-            if (path != "/" && !Diagnostics.Znodes.IsWithin(path, "/zookeeper") && znode.Owner.Session == 0)
+            if (path != "/" && !LiveZooKeeper.IsWithin(path, "/zookeeper") && znode.Owner.Session == 0)
             {
                 var acl = new JuteReader(znode.Acl);
                 znodes.Add(new(path, "persistent", znode.Data, acl.ReadAcl(), TimeToLive: null));
@@ -174,7 +174,7 @@ internal static class ExportCommand
         await writer.WriteAsync(znodes, hidden: null, progress);
 
         List<DumpedZnode> others = [];
-        foreach (DumpedZnode znode in znodes.Where(one => writer.Skipped > 0 && Diagnostics.Znodes.IsWithin(one.Below, top)))
+        foreach (DumpedZnode znode in znodes.Where(one => writer.Skipped > 0 && LiveZooKeeper.IsWithin(one.Below, top)))
         {
             Client.ZnodeData present = await target.AskAsync((client, limit) => client.GetAsync(znode.Below, limit), default);
             others.AddRange(present.Data.Span.SequenceEqual(znode.Data.Span) ? [] : [znode]);

@@ -373,10 +373,11 @@ internal sealed class LiveZooKeeper(ZooKeeperConnection connection, LiveMirror m
         progress.Show(_seen.Count, _seen.Count, mirror.Expected);
     }
 
-    private bool IsWanted(string path) => top == "/" || IsWithin(path, top) || IsWithin(top, path);
+    private bool IsWanted(string path) => IsWithin(path, top) || IsWithin(top, path);
 
-    private static bool IsWithin(string path, string top) => path.StartsWith(top, StringComparison.Ordinal)
-        && (path.Length == top.Length || path[top.Length] == '/');
+    /// <summary>Whether a path is the top or below it.</summary>
+    internal static bool IsWithin(string path, string top) => path.StartsWith(top, StringComparison.Ordinal)
+        && (top == "/" || path.Length == top.Length || path[top.Length] == '/');
 
     // An ephemeral znode stays behind, so it need not be readable if its stat shows that it is ephemeral. But newer
     // servers hide the stat too (ZOOKEEPER-2590).

@@ -34,6 +34,46 @@ public sealed class SweepingTests
         Assert.All(Enumerable.Range(0, 8), _ => Assert.Equal(CoordErrorCode.Ok, client.Next().Code));
     }
 
+    [Theory]
+    [InlineData("touch", false, true)]
+    [InlineData("alive", false, true)]
+    [InlineData("touch", true, true)]
+    [InlineData("note", true, false)]
+    public void A_changed_container_goes_with_the_TTL_child_that_kept_it_alive(
+        string child, bool hadOtherChild, bool goes)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { ContainerCheckMs = 1_000, ExtendedTypes = true });
+        TestClient client = silo.Join(40_000);
+        int before = silo.Replica.Machine.ZnodeCount;
+        AddTtlNode(client, child, hadOtherChild);
+        client.Send();
+        silo.Pass(1_500);
+        Assert.Equal(before + 2, silo.Replica.Machine.ZnodeCount);
+        silo.Pass(5_000);
+        Assert.Equal(before + (goes ? 0 : 1), silo.Replica.Machine.ZnodeCount);
+    }
+
+    [Theory]
+    [InlineData(OpCode.SetData)]
+    [InlineData(OpCode.Create)]
+    public void A_write_that_is_still_in_the_log_saves_such_a_container(OpCode write)
+    {
+        var silo = new TestSilo(TestSilo.DefaultOptions with { ContainerCheckMs = 1_000, ExtendedTypes = true });
+        TestClient client = silo.Join(40_000);
+        int before = silo.Replica.Machine.ZnodeCount;
+        AddTtlNode(client, "touch", hadOtherChild: false);
+        client.Send();
+        silo.Pass(2_400);
+
+        silo.AutoSync = false;
+        _ = write == OpCode.SetData ? client.AddSet("/service/touch", "") : client.AddCreate("/service/other");
+        client.Send();
+        silo.Pass(1_500);
+        silo.AutoSync = true;
+        silo.Sync();
+        Assert.Equal(before + (write == OpCode.SetData ? 2 : 3), silo.Replica.Machine.ZnodeCount);
+    }
+
     [Fact]
     public void An_empty_container_goes_although_nobody_may_delete_it()
     {
@@ -106,6 +146,26 @@ public sealed class SweepingTests
         client.Add(OpCode.CreateContainer, w => TestClient.WriteCreate(w, path, mode: 4));
         client.AddCreate(path + "/child");
         client.AddDelete(path + "/child");
+    }
+
+    // As Curator's PersistentTtlNode, with a time to live of 2.5 s, after its owner has set the data.
+    private static void AddTtlNode(TestClient client, string child, bool hadOtherChild)
+    {
+        if (hadOtherChild)
+        {
+            AddEmptyContainer(client, "/service");
+        }
+        else
+        {
+            client.Add(OpCode.CreateContainer, static w => TestClient.WriteCreate(w, "/service", mode: 4));
+        }
+
+        client.Add(OpCode.CreateTtl, w =>
+        {
+            TestClient.WriteCreate(w, $"/service/{child}", mode: 5);
+            w.WriteLong(2_500);
+        });
+        client.AddSet("/service", "host:80");
     }
 
     private static int AddSetAcl(TestClient client, string path) => client.Add(OpCode.SetAcl, w =>

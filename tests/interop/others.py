@@ -145,6 +145,19 @@ def test_cache_without_room(options):
     assert said[0] == ("CONNECTION_SUSPENDED" if options.server == "coord" else "INITIALIZED"), said
 
 
+def test_dead_service(options):
+    """Curator's PersistentTtlNode goes when its owner has died, also if its data were changed"""
+    tools.need("java", "javac")
+    with servers.Server(options.server, [servers.WITHOUT_ORLEANS, *options.set], extended_types=True,
+                        container_check_ms=300) as server:
+        said = subprocess.run(["java", *servers.SHORT_LIVED_JAVA, "-cp", CLASSES, HERE / "CuratorTtlNode.java",
+                               server.address], capture_output=True, text=True, check=True, timeout=5 * DEADLINE)
+        assert said.stdout.split() == ["new"], said
+        client = zkwire.Client(server.port)
+        suite.eventually(lambda: client.call(zkwire.exists("/service")).error == zkwire.NO_NODE, "its end", DEADLINE)
+        client.close()
+
+
 def main():
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("others")

@@ -4,7 +4,8 @@ namespace Orleans.Coord.Tree;
 
 /// <summary>
 /// Deletes empty containers and expired TTL znodes. The leader looks for candidates. Replicas decide when they apply
-/// its request. A container whose data or ACL were changed stays, because somebody keeps something in it.
+/// its request. A container whose data or ACL were changed stays, because somebody keeps something in it, such as a
+/// counter at the path of a lock. The exception is a container that lives by a TTL child, and goes with that child.
 /// </summary>
 internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
 {
@@ -59,18 +60,24 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
             return false;
         }
 
-        // A client's write to the container may be in the log before this request, and DeleteContainer would not
-        // notice it. So the request is a multi that first checks the stat, in which −1 matches anything.
-        bool checks = node.Kind == ZnodeKind.Container && core.HasExtensions && path.Length <= CoordLimits.MaxPathBytes;
+        // A client's write may be in the log before this request. DeleteContainer would not notice one to a container,
+        // and deletes only one znode. So the request is a multi that first checks the stat. There −1 matches anything.
+        bool endsParent = KeepsContainerAlive(node);
+        bool checks = (node.Kind == ZnodeKind.Container || endsParent) && core.HasExtensions
+            && path.Length <= CoordLimits.MaxPathBytes;
         if (checks)
         {
+            ZnodeFields seen = node.Fields;
             MultiHeader.Write(body, OpCode.CheckStat, done: false);
             body.WriteBuffer(path);
-            body.WriteInt(0);
-            body.WriteStat(new Stat(node.Fields.Czxid, -1, -1, -1, -1, -1, Aversion: 0, -1, -1, -1, -1));
-            MultiHeader.Write(body, OpCode.Delete, done: false);
-            body.WriteBuffer(path);
-            body.WriteInt(0);
+            body.WriteInt(seen.Version);
+            body.WriteStat(new Stat(seen.Czxid, -1, -1, -1, -1, -1, seen.Aversion, -1, -1, -1, -1));
+            WriteDelete(body, path);
+            if (endsParent)
+            {
+                WriteDelete(body, path[..path.LastIndexOf((byte)'/')]);
+            }
+
             MultiFormat.WriteEnd(body);
         }
         else
@@ -83,6 +90,19 @@ internal sealed class ReapableZnodes(TreeCore core, ZnodeWrites writes)
             checks ? Super : default, body.Written);
         return true;
     }
+
+    private static void WriteDelete(JuteWriter body, ReadOnlySpan<byte> path)
+    {
+        MultiHeader.Write(body, OpCode.Delete, done: false);
+        body.WriteBuffer(path);
+        body.WriteInt(-1);
+    }
+
+    // Curator's PersistentTtlNode is a container with data, whose owner keeps one TTL child alive. By default that
+    // child is called touch. The path of a lock has had other children, and never ends this way.
+    private static bool KeepsContainerAlive(Znode node) =>
+        node is { Kind: ZnodeKind.Ttl, Parent: { Kind: ZnodeKind.Container, ChildCount: 1 } parent }
+        && (parent.CreatedChildren == 1 || node.Name.SequenceEqual("touch"u8));
 
     private static byte[] EncodeSuper()
     {

@@ -210,19 +210,39 @@ public sealed class RunningServersTests : IDisposable
     [Theory]
     [InlineData("0123456789ab4def8123456789abcdef__lock__")]
     [InlineData("_c_01234567-89ab-4def-8123-456789abcdef-lock-")]
-    public async Task A_holder_that_would_not_notice_is_freed_only_by_force(string name)
+    [InlineData("master", CreateMode.Ephemeral)]
+    [InlineData("0123456789ab4def8123456789abcdef", CreateMode.Ephemeral)]
+    [InlineData("taken/entry-100-0000000001", CreateMode.Ephemeral)]
+    public async Task A_holder_that_would_not_notice_is_freed_only_by_force(
+        string name, CreateMode mode = CreateMode.EphemeralSequential)
     {
         await using CoordTestServer server = await CoordTestServer.StartAsync();
         await using CoordClient client = await server.ConnectAsync(_patient);
         _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
-        await client.CreateAsync("/theirs", default);
-        CreatedZnode holder = await client.CreateAsync($"/theirs/{name}", default, CreateMode.EphemeralSequential);
+        await client.EnsurePathAsync("/theirs/taken");
+        await client.EnsurePathAsync("/theirs/entries");
+        CreatedZnode holder = await client.CreateAsync($"/theirs/{name}", default, mode);
 
         Assert.Equal(ExitCode.Failed, await RunAsync("locks", "--free", $"{holder.Stat.Czxid}"));
         Assert.Contains("End its session instead", Said, StringComparison.Ordinal);
         Assert.NotNull(await client.ExistsAsync(holder.Path));
         Assert.True(await RunAsync("locks", "--free", $"{holder.Stat.Czxid}", "--force") == ExitCode.Ok, Said);
         Assert.Null(await client.ExistsAsync(holder.Path));
+    }
+
+    [Fact]
+    public async Task Our_claim_of_a_queues_entry_is_freed_without_force()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordClient client = await server.ConnectAsync(_patient);
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+        var queue = new CoordQueue(client, "/ours");
+        await queue.EnqueueAsync("a"u8.ToArray());
+        await using QueueItem item = await queue.TakeAsync();
+        string claim = "/ours/taken/" + (await client.GetChildrenAsync("/ours/taken")).Names[0];
+
+        Assert.True(await RunAsync("locks", "--free", $"{(await client.GetAsync(claim)).Stat.Czxid}") == 0, Said);
+        await Eventually.TrueAsync(() => item.HandleLostToken.IsCancellationRequested, "the consumer is told");
     }
 
     [Theory]

@@ -20,12 +20,12 @@ internal sealed partial class LockFinder(TreeAccess tree)
         new(ZnodeAction.Delete, holder.Path, CoordClient.AnyVersion) { Czxid = holder.FencingToken };
 
     /// <summary>
-    /// Whether a holder learns that its znode is gone. Those of kazoo, Curator and ZooKeeperNetEx do not watch it, and
-    /// would work on beside the next holder. They learn only of their session's end.
+    /// Whether a holder is known to learn that its znode is gone. Those of kazoo, Curator and ZooKeeperNetEx do not
+    /// watch it, nor does the owner of a plain ephemeral znode. They would work on beside the next holder, and learn
+    /// only of their session's end.
     /// </summary>
     public static bool WouldNotice(LockReport report, LockPerson holder) =>
-        report.Kind is "group" or "queue" or "double barrier" or "semaphore (DistributedLock)"
-        || OurName().IsMatch(Znodes.Name(holder.Path)) || OurIdentifier().IsMatch(holder.Who);
+        holder.IsOurs || report.Kind == "semaphore (DistributedLock)";
 
     /// <summary>The recipes that some ephemeral znodes belong to, sorted by path.</summary>
     public async Task<List<LockReport>> ReadAsync(IEnumerable<string> ephemerals)
@@ -40,7 +40,7 @@ internal sealed partial class LockFinder(TreeAccess tree)
         return await EachAsync(new LockClassifier(byParent, present.Contains).Classify(), CompleteAsync);
     }
 
-    // The names of this SDK have a UUID of version 8.
+    // The names of this SDK, and its claims of a queue's entries, have a UUID of version 8.
     [GeneratedRegex("^(_c_|x-)?[0-9a-f]{8}-?[0-9a-f]{4}-?8[0-9a-f]{3}-?[0-9a-f]{4}")]
     private static partial Regex OurName();
 
@@ -71,7 +71,12 @@ internal sealed partial class LockFinder(TreeAccess tree)
         string who = text.Length == 0 || text.Any(static c => char.IsControl(c) || c == '\uFFFD') ? Znodes.Name(path)
             : text.Length <= WhoCharacters ? text
             : text[..WhoCharacters] + "…";
-        return new(path, who, stat.EphemeralOwner, stat.Ctime, stat.Czxid) { ChangedMs = stat.Mtime };
+        return new(path, who, stat.EphemeralOwner, stat.Ctime, stat.Czxid)
+        {
+            ChangedMs = stat.Mtime,
+            IsOurs = OurName().IsMatch(Znodes.Name(path)) || OurIdentifier().IsMatch(text)
+                || (Znodes.Name(Znodes.Parent(path)) == "taken" && OurName().IsMatch(text)),
+        };
     }
 
     private async Task<LockReport?> CompleteAsync(LockReport report) => report with

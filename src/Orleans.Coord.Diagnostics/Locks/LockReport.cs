@@ -11,6 +11,9 @@ internal sealed record LockPerson(string Path, string Who, long Session, long Si
     /// <summary>When its znode was last written.</summary>
     public long ChangedMs { get; init; }
 
+    /// <summary>Whether its znode shows that this SDK has made it.</summary>
+    public bool IsOurs { get; init; }
+
     /// <summary>Whether it is a reader of a read-write lock.</summary>
     public bool IsReader { get; init; }
 

@@ -100,7 +100,7 @@ internal sealed partial class LocksCommand : CliCommand
             if (!LockFinder.WouldNotice(report, holder) && !context.Get(_force))
             {
                 throw new CliException(
-                    $"{holder.Who} seems to use another library or an older SDK. It might not notice, and work on "
+                    $"{holder.Who} is not known to watch its znode. It might not notice, and work on "
                     + "beside the next holder. End its session instead, with `coord sessions "
                     + $"{Units.Hex(holder.Session)} --end`. If you know that it has stopped, add --force.");
             }

@@ -13,8 +13,10 @@ public static class CoordConfigurationHostExtensions
     /// the application's <see cref="CoordDataSource"/>. So the servers may be the application's own silos.
     /// </summary>
     /// <remarks>
-    /// The host waits for the first values before it starts the web server, and the hosted services that you add after
-    /// this call. It creates those services earlier, so they must not read the values in their constructors.
+    /// With servers outside the application, the values are there before the host creates any hosted service. The
+    /// application's own silos start later: the host then waits for the values before it starts the web server, and the
+    /// hosted services that you add after this call. If a constructor has read an <c>IOptions</c> that a znode sets,
+    /// the start fails.
     /// </remarks>
     /// <param name="builder">The host, after <c>AddCoordClient</c> or <c>UseOrleans</c>.</param>
     /// <param name="path">The root of the subtree.</param>
@@ -52,24 +54,56 @@ public static class CoordConfigurationHostExtensions
             StartsWithHost = true,
         };
         builder.Configuration.Add(source);
+        var early = EarlyOptions.Expect(builder.Services, source);
         // The configuration makes its providers anew whenever its sources are rearranged, so this looks late.
-        builder.Services.AddSingleton<IHostedService>(services => new FirstValues(
+        builder.Services.AddKeyedSingleton(source, (services, _) => new FirstValues(
             builder.Configuration.Build().Providers.OfType<CoordConfigurationProvider>()
                 .Single(provider => provider.Source == source),
-            CoordServiceCollectionExtensions.SourceOf(services, clientKey),
+            CoordServiceCollectionExtensions.SourceOf(services, clientKey), early,
             services.GetRequiredService<ILoggerFactory>()));
+        // The host creates all hosted services in their order, and only then starts the first one. So the first
+        // place comes before all other constructors, and this call's place after the start of a silo.
+        builder.Services.Insert(0, ServiceDescriptor.Singleton<IHostedService>(services => new EarlyRead(
+            services.GetRequiredKeyedService<FirstValues>(source),
+            services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping)));
+        builder.Services.AddSingleton<IHostedService>(all => all.GetRequiredKeyedService<FirstValues>(source));
         return builder;
     }
 
-    private sealed class FirstValues(CoordConfigurationProvider provider, CoordDataSource sessions, ILoggerFactory logs)
+    private sealed class FirstValues(
+        CoordConfigurationProvider provider, CoordDataSource sessions, EarlyOptions early, ILoggerFactory logs)
         : IHostedService
     {
-        public Task StartAsync(CancellationToken cancellationToken)
-        {
-            provider.Log.PassOnTo(logs);
-            return provider.StartAsync(sessions, cancellationToken);
-        }
+        private Task? _read;
+
+        // A callback may lead to grains, or to something else that runs only once the host has started it.
+        public bool CanReadEarly => !sessions.Options.HasCallback;
+
+        public Task StartAsync(CancellationToken cancellationToken) => _read ??= ReadAsync(cancellationToken);
 
         public Task StopAsync(CancellationToken cancellationToken) => provider.DisposeAsync().AsTask();
+
+        private async Task ReadAsync(CancellationToken cancellationToken)
+        {
+            provider.Log.PassOnTo(logs);
+            await provider.StartAsync(sessions, cancellationToken).ConfigureAwait(false);
+            early.Arrived(provider.Source);
+        }
+    }
+
+    // The host has no asynchronous step before it creates the hosted services, so this constructor blocks.
+    private sealed class EarlyRead : IHostedService
+    {
+        public EarlyRead(FirstValues values, CancellationToken stopping)
+        {
+            if (values.CanReadEarly)
+            {
+                values.StartAsync(stopping).GetAwaiter().GetResult();
+            }
+        }
+
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

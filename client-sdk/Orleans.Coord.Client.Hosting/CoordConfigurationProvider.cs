@@ -11,6 +11,10 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
 
+    // Learns of each key that a provider answers on this thread.
+    [ThreadStatic]
+    private static Action<CoordConfigurationSource, string>? _answered;
+
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _read = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CoordConfigurationSource _source;
@@ -37,6 +41,34 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
 
     /// <summary>Where it logs, unless the client's options say otherwise.</summary>
     public LateLoggerFactory Log { get; } = new();
+
+    /// <summary>A znode of these sources whose value <paramref name="read"/> takes; null if there is none.</summary>
+    public static string? FindUsedZnode(CoordConfigurationSource[] sources, Action read)
+    {
+        string? found = null;
+        _answered = (source, key) =>
+            found ??= sources.Contains(source) ? $"{source.Path.TrimEnd('/')}/{key.Replace(':', '/')}" : null;
+        try
+        {
+            read();
+            return found;
+        }
+        finally
+        {
+            _answered = null;
+        }
+    }
+
+    public override bool TryGet(string key, out string? value)
+    {
+        if (!base.TryGet(key, out value))
+        {
+            return false;
+        }
+
+        _answered?.Invoke(_source, key);
+        return true;
+    }
 
     /// <summary>Reads the znodes, or the file if no server answers in time.</summary>
     /// <exception cref="InvalidOperationException">Neither was available.</exception>

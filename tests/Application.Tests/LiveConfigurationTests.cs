@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Options;
+using Orleans.Coord.Testing;
 
 namespace Application.Tests;
 
@@ -30,6 +31,49 @@ public sealed class LiveConfigurationTests : IDisposable
     }
 
     [Fact]
+    public async Task With_servers_outside_a_constructor_has_the_values_wherever_its_service_was_added()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordClient client = await server.ConnectAsync();
+        await new CoordValue(client, "/config/Shop/Limit").SetAsync("5"u8.ToArray());
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new() { Args = ["--Shop:Limit=100"] });
+        AddWorker<Hasty>(builder.Services);
+        builder.Services.AddCoordClient(options => options.ConnectionString = server.ConnectionString);
+        builder.AddCoordConfiguration("/config");
+        using IHost host = WithShop(builder);
+        await host.StartAsync().Soon();
+        Assert.Equal(5, host.Services.GetRequiredService<Hasty>().Limit);
+        await host.StopAsync().Soon();
+    }
+
+    [Fact]
+    public async Task With_its_own_silo_the_start_refuses_options_that_a_constructor_has_read_without_their_znode()
+    {
+        var store = new SharedStore();
+        using (IHost first = Silo(store, AddWorker<Hasty>))
+        {
+            await first.StartAsync().Soon();
+            await first.Services.GetRequiredService<CoordDataSource>().CreateValue("/config/Shop/Limit")
+                .SetAsync("5"u8.ToArray());
+            await first.StopAsync().Soon();
+        }
+
+        using (IHost hasty = Silo(store, AddWorker<Hasty>))
+        {
+            Exception refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => hasty.StartAsync().Soon());
+            Assert.Matches("IOptions<ShopOptions> was read before.* /config/Shop/Limit", refusal.Message);
+            await hasty.StopAsync().Soon();
+        }
+
+        // The validation at the start binds early too, but into the monitor.
+        using IHost patient = Silo(
+            store, static all => AddWorker<Patient>(all.AddOptions<ShopOptions>().ValidateOnStart().Services));
+        await patient.StartAsync().Soon();
+        Assert.Equal(5, patient.Services.GetRequiredService<Patient>().Limit);
+        await patient.StopAsync().Soon();
+    }
+
+    [Fact]
     public async Task Without_a_server_the_host_starts_from_the_file_or_says_why_it_cannot()
     {
         string file = Path.Combine(_folder.FullName, "config.json");
@@ -53,7 +97,10 @@ public sealed class LiveConfigurationTests : IDisposable
             () => Host.CreateEmptyApplicationBuilder(new()).AddCoordConfiguration("/config")).Message,
         StringComparison.Ordinal);
 
-    private static IHost Silo(SharedStore store)
+    private static void AddWorker<T>(IServiceCollection services) where T : class, IHostedService =>
+        services.AddSingleton<T>().AddHostedService(static all => all.GetRequiredService<T>());
+
+    private static IHost Silo(SharedStore store, Action<IServiceCollection>? more = null)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new());
         builder.UseOrleans(silo =>
@@ -66,6 +113,7 @@ public sealed class LiveConfigurationTests : IDisposable
             silo.AddCoord(static coord => (coord.GrainStorage, coord.TickTime) = ("log", Eventually.Patience / 10));
         });
         builder.AddCoordConfiguration("/config");
+        more?.Invoke(builder.Services);
         return WithShop(builder);
     }
 
@@ -80,14 +128,27 @@ public sealed class LiveConfigurationTests : IDisposable
 
     private static IHost WithShop(HostApplicationBuilder builder)
     {
-        builder.Services.Configure<ShopOptions>(builder.Configuration.GetSection("Shop"))
-            .AddSingleton<Shop>().AddHostedService(static services => services.GetRequiredService<Shop>());
+        AddWorker<Shop>(builder.Services.Configure<ShopOptions>(builder.Configuration.GetSection("Shop")));
         return builder.Build();
     }
 
     private sealed class ShopOptions
     {
         public int Limit { get; set; }
+    }
+
+    private sealed class Hasty(IOptions<ShopOptions> options) : BackgroundService
+    {
+        public int Limit { get; } = options.Value.Limit;
+
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.CompletedTask;
+    }
+
+    private sealed class Patient(IOptions<ShopOptions> options) : BackgroundService
+    {
+        public int Limit => options.Value.Limit;
+
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.CompletedTask;
     }
 
     private sealed class Shop(IOptionsMonitor<ShopOptions> options) : IHostedService

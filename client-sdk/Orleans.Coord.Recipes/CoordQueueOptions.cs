@@ -31,7 +31,12 @@ public sealed record CoordQueueOptions
 
     internal void Validate(string path)
     {
-        Durations.RefuseDays(RetryDelay, nameof(RetryDelay), "To wait for days, use EnqueueAfterAsync.");
+        // A retry on the next day is a sensible wish, unlike one after several days.
+        if (RetryDelay != TimeSpan.FromDays(1))
+        {
+            Durations.RefuseDays(RetryDelay, nameof(RetryDelay), "To wait for days, use EnqueueAfterAsync.");
+        }
+
         ArgumentOutOfRangeException.ThrowIfLessThan(RetryDelay ?? default, TimeSpan.Zero, nameof(RetryDelay));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(RetryDelay ?? default, LongestDelay, nameof(RetryDelay));
         ArgumentOutOfRangeException.ThrowIfLessThan(MaxAttempts ?? 1, 1, nameof(MaxAttempts));

@@ -32,6 +32,7 @@ public sealed class ApplicationHostTests : WithOneServer, IDisposable
     [InlineData("Coord:CloseTimeout", "00:00:05", 5000)]
     [InlineData("Coord:CloseTimeout", "0", 0)]
     [InlineData("Job:Timeout", "5.00:00:00", 2000)]
+    [InlineData("Queue:RetryDelay", "1.00:00:00", 2000)]
     public async Task A_duration_with_a_unit_is_read(string key, string value, int closeMs) =>
         Assert.Equal(closeMs, (await StartWithAsync(key, value)).CloseTimeout.TotalMilliseconds);
 

@@ -155,6 +155,8 @@ internal sealed partial class ZooCfg
     {
         // Session time-outs follow from it.
         _settings.TryAdd("TickTimeMs", ZooKeeperTickMs);
+        // ZooKeeper ignores a hard quota unless it is told otherwise, so its tree may have some that are exceeded.
+        _settings.TryAdd("EnforceQuota", false);
         if (!PeerSecurity.IsLoopback($"{_settings["ClientAddress"]}"))
         {
             _settings["AllowAnonymous"] = "any";

@@ -40,7 +40,7 @@ public sealed class CoordServerOptions
     public TimeSpan TickTime { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// All other settings, by the names in <c>docs/SETTINGS.md</c>, for instance <c>["EnforceQuota"] = "true"</c> or
+    /// All other settings, by the names in <c>docs/SETTINGS.md</c>, for instance <c>["ExtendedTypes"] = "true"</c> or
     /// <c>["ClientTls:Port"] = "2281"</c>. They override the properties. <c>["Cluster"]</c> takes the place of
     /// <see cref="Members"/> and <see cref="ReplicaId"/>.
     /// </summary>

@@ -263,8 +263,7 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     public async Task A_queue_at_its_quota_can_be_drained_although_delayed_entries_are_due()
     {
         const string Quota = "/zookeeper/quota/q/entries";
-        await using CoordTestServer server = await CoordTestServer.StartAsync(
-            static options => options.Settings["EnforceQuota"] = "true");
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
         await using CoordClient client = await server.ConnectAsync();
         var queue = new CoordQueue(client, "/q");
         await queue.EnqueueAsync("a"u8.ToArray());

@@ -102,6 +102,12 @@ public sealed class ZooCfgTests : IDisposable
     }
 
     [Theory]
+    [InlineData("", false)]
+    [InlineData("enforceQuota=true", true)]
+    public void Hard_quotas_mean_what_they_meant(string line, bool isEnforced) =>
+        Assert.Equal(isEnforced, Translate($"clientPort=2181\n{line}").EnforceQuota);
+
+    [Theory]
     [InlineData("admin.enableServer=false", 0, "")]
     [InlineData("metricsProvider.httpPort=7000", 7000, "the commands have moved")]
     [InlineData("admin.serverAddress=127.0.0.1\nadmin.serverPort=9990", 0, "set AdminPort to 9990")]

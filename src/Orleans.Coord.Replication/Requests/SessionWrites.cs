@@ -143,9 +143,11 @@ internal sealed class SessionWrites(
     public bool TryProposeAt(ClientSession session, long position, in PendingRequest request)
     {
         ReadOnlySpan<byte> body = request.Body.Span;
+        // Any client may set a quota, so none may stop what the silos write to keep their cluster running.
+        bool isOfCluster = request.Reserve != ReserveLevel.None && session.Identities.Schemes.Contains("ensemble");
         CommandOptions flags =
             (options.ExtendedTypes ? CommandOptions.ExtendedTypesAllowed : CommandOptions.None)
-            | (options.EnforceQuota ? CommandOptions.EnforceQuota : CommandOptions.None);
+            | (options.EnforceQuota && !isOfCluster ? CommandOptions.EnforceQuota : CommandOptions.None);
         if (request.Op == OpCode.Reconfig && !membership.WouldGrowLoneMember(body)
             && (options.ReconfigEnabled || session.Identities.Schemes.Contains("ensemble")))
         {

@@ -20,8 +20,8 @@ internal sealed partial record CoordSettings
     public string DataDirectory { get; init; } = "data";
 
     [Setting(
-        "For tests: the data may be lost. Without this, a member on a network refuses a new `DataDirectory` in tmpfs, "
-        + "on a container's own layer, or with a relative path in an application")]
+        "For tests: the data may be lost. Without this, a member refuses a new `DataDirectory` that "
+        + "[will not last](STORAGE.md)")]
     public bool TemporaryData { get; init; }
 
     [Setting(
@@ -72,7 +72,7 @@ internal sealed partial record CoordSettings
     public bool ExtendedTypes { get; init; }
 
     [Setting("Refuses writes beyond a hard quota", ZooKeeper = "enforceQuota")]
-    public bool EnforceQuota { get; init; }
+    public bool EnforceQuota { get; init; } = true;
 
     [Setting(
         "How often the leader deletes empty containers and expired TTL znodes",

@@ -68,7 +68,7 @@ public static class CoordClusterExtensions
             (CoordSettings settings, RootGroupClustering clustering) = options.Folder is null
                 ? AddFurtherSilo(silo, options, given)
                 : AddMember(silo, options, given);
-            DefaultProviders providers = clustering.AddProviders(silo, options.Providers, options.LeftOut);
+            DefaultProviders providers = clustering.AddProviders(silo, options);
             silo.Services.AddCoordGrainClient();
             if (options.KeepClustering)
             {
@@ -141,6 +141,8 @@ public static class CoordClusterExtensions
         };
         var description = SiloDescription.Of(given, environment, way: options.Way);
         ApplicationLifecycle.Register(silo, description);
+        StartStep.Add(
+            silo, ServiceLifecycleStage.First, (all, _) => DeployedFolder.RequireAsync(all, description.Settings));
         return (description.Settings, description.Bootstrap!.Clustering);
     }
 

@@ -66,6 +66,12 @@ public sealed class CoordClusterOptions
     }
 
     /// <summary>
+    /// Service ids whose states and reminders in the tree are not this application's: a former id whose data it leaves
+    /// behind, or another application's. A silo that has no data under its own id does not start beside any others.
+    /// </summary>
+    public IList<string> OtherServiceIds { get; } = [];
+
+    /// <summary>
     /// All other settings of a member, by the names in <c>docs/SETTINGS.md</c>, for instance <c>["AdminPort"]</c>. They
     /// override the properties.
     /// </summary>

@@ -70,6 +70,20 @@ public sealed class FirstStepsTests : IAsyncLifetime, IAsyncDisposable
     }
 
     [Fact]
+    public async Task A_test_host_may_keep_its_data_in_memory_although_its_environment_is_Production()
+    {
+        string folder = Path.Combine(OperatingSystem.IsLinux() ? "/dev/shm" : _cluster.Folder, $"{Guid.NewGuid()}");
+        IHost silo = await _cluster.StartAsync(silo => silo.UseCoordCluster(options =>
+        {
+            _cluster.Member(options);
+            options.DataDirectory = folder;
+        }));
+        Assert.True(silo.Services.GetRequiredService<IHostEnvironment>().IsProduction());
+        await _cluster.StopAsync(silo);
+        Directory.Delete(folder, recursive: true);
+    }
+
+    [Fact]
     public async Task Without_a_key_it_does_not_listen_on_a_network()
     {
         Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => _cluster.StartAsync(static silo => silo

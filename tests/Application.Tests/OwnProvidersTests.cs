@@ -98,6 +98,35 @@ public sealed class OwnProvidersTests
             });
     }
 
+    [Theory]
+    [InlineData("state", "1 grain states in /zookeeper/orleans/coord/storage/Default")]
+    [InlineData("singleton", "singletons' states in /orleans/coord/singletons")]
+    [InlineData("nothing", null)]
+    public async Task A_new_service_id_leaves_data_behind_only_by_name(string stored, string? refusal)
+    {
+        await using var cluster = new OwnCluster();
+        Action<ISiloBuilder> member = silo => silo.UseCoordCluster(cluster.Member);
+        IHost first = await cluster.StartAsync(member);
+        await (stored == "state" ? PurseOf(first).AddAsync(7) : first.Services.GetRequiredService<CoordDataSource>()
+            .CreateValue("/orleans/coord/singletons/feed%2F").SetAsync(new byte[stored == "singleton" ? 1 : 0]));
+        await cluster.StopAsync(first);
+
+        const string Renamed = "--Orleans:ServiceId=shop";
+        if (refusal is not null)
+        {
+            Assert.Contains(refusal, await cluster.RefusalAsync(member, Renamed));
+        }
+
+        IHost second = await cluster.StartAsync(
+            silo => silo.UseCoordCluster(cluster.Member + (Action<CoordClusterOptions>)silo.Configuration.Bind),
+            refusal is null ? [Renamed] : [Renamed, "--OtherServiceIds:0=coord"]);
+        Assert.Equal(1, await PurseOf(second).AddAsync(1));
+        await cluster.StopAsync(second);
+
+        // Once it has data of its own, it needs the option no longer.
+        Assert.Equal(2, await PurseOf(await cluster.StartAsync(member, Renamed)).AddAsync(1));
+    }
+
     [Fact]
     public void Binding_does_not_fix_the_default_providers()
     {

@@ -149,6 +149,13 @@ def test_folders():
         a.data = site.folder / "data"
         a.start(SAMPLE, "silo", "--members", "a.example", "--key", site.key, "--data", "data").await_refusal("relative")
 
+        # An application refuses them on the loopback too, unless it runs for a developer.
+        alone = (SAMPLE, "silo", "--members", "127.0.0.1", "--key", site.key, "--data")
+        a.start(*alone, layer / "alone").await_refusal("container's own layer.*DOTNET_ENVIRONMENT=Development")
+        for more in ([layer / "alone", "--environment=Development"], [site.folder / "lasting"]):
+            a.start(*alone, *more).await_ready()
+            a.stop()
+
 
 if __name__ == "__main__":
     given = suite.arguments(__doc__.splitlines()[0]).parse_args()

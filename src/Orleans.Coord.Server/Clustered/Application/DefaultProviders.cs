@@ -1,6 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Providers;
 using Orleans.Storage;
@@ -13,8 +11,6 @@ namespace Orleans.Coord.Server.Clustered;
 /// <param name="connect">Makes a client's options lead to the tree.</param>
 internal sealed class DefaultProviders(Action<CoordClientOptions> connect)
 {
-    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
-
     // A provider asks for its session when it is created. So these also notice one that the application has wrapped.
     private volatile bool _hasStates;
     private volatile bool _hasReminders;
@@ -87,60 +83,11 @@ internal sealed class DefaultProviders(Action<CoordClientOptions> connect)
         }
     }
 
-    /// <summary>Throws if the tree has states or reminders that this silo's grains would not see.</summary>
-    /// <param name="services">The silo's services.</param>
-    /// <param name="root">The path that the sessions see as <c>/</c>.</param>
-    /// <param name="leftOut">The providers that the application has left out by name.</param>
-    /// <param name="stopping">Ends the waiting for the members.</param>
-    /// <exception cref="CoordServerException">The application must choose.</exception>
-    public async Task RefuseUnusedDataAsync(
-        IServiceProvider services, string root, CoordClusterProviders leftOut, CancellationToken stopping)
+    /// <summary>Which of the two that keep data in the tree the silo uses.</summary>
+    public CoordClusterProviders UsedBy(IServiceProvider services)
     {
         _ = (services.GetService<IGrainStorage>(), services.GetService<IReminderTable>());
-        string service = $"/orleans/{services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId}";
-        if (!_hasStates && !leftOut.HasFlag(CoordClusterProviders.GrainStorage))
-        {
-            await RequireEmptyAsync($"{service}/storage/Default", "grain states", CoordClusterProviders.GrainStorage);
-        }
-
-        if (!_hasReminders && !leftOut.HasFlag(CoordClusterProviders.Reminders))
-        {
-            await RequireEmptyAsync($"{service}/reminders", "reminders", CoordClusterProviders.Reminders);
-        }
-
-        async Task RequireEmptyAsync(string path, string what, CoordClusterProviders provider)
-        {
-            if (await CountAsync(path, stopping) is > 0 and int count)
-            {
-                throw new CoordServerException(
-                    $"The tree has {count} {what} in {root}{path}, but this silo has another provider for them, or "
-                    + $"none. Nothing copies them. To go on using them, remove that provider, and keep {provider} in "
-                    + $"CoordClusterOptions.Providers. To begin without them, set Providers without {provider}.");
-            }
-        }
-    }
-
-    // Like the rest of the start, this waits for a majority of the members.
-    private async Task<int> CountAsync(string path, CancellationToken stopping)
-    {
-        var options = new CoordClientOptions();
-        connect(options);
-        await using var sessions = new CoordDataSource(options);
-        for (; ; await Task.Delay(_pause, stopping))
-        {
-            try
-            {
-                CoordClient client = await sessions.GetAsync(stopping);
-                // The children are folders, which stay when they are empty.
-                return await client.ExistsAsync(path, ReadMode.Linearizable, stopping) is { } folder
-                    ? await client.CountDescendantsAsync(path, stopping) - folder.NumChildren
-                    : 0;
-            }
-            catch (CoordException e) when (e.Code
-                is CoordErrorCode.ConnectionLoss or CoordErrorCode.SessionExpired or CoordErrorCode.OperationTimeout)
-            {
-                continue;
-            }
-        }
+        return (_hasStates ? CoordClusterProviders.GrainStorage : CoordClusterProviders.None)
+            | (_hasReminders ? CoordClusterProviders.Reminders : CoordClusterProviders.None);
     }
 }

@@ -22,8 +22,8 @@ namespace Orleans.Coord.Server.Clustered;
 internal sealed partial class RootGroupClustering(
     MemberPorts ports, IReadOnlyList<ClusterEntry> members, bool prefersFirst)
 {
-    // ZooKeeper keeps this folder for itself, so no application's znode has the same path.
-    private const string Root = "/zookeeper";
+    /// <summary>ZooKeeper keeps this folder for itself, so no application's znode has the same path.</summary>
+    public const string Root = "/zookeeper";
 
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(500);
 
@@ -64,17 +64,20 @@ internal sealed partial class RootGroupClustering(
     /// <summary>
     /// Gives a silo reminders, a grain directory and grain storage, which only holders of the key see.
     /// </summary>
-    public DefaultProviders AddProviders(ISiloBuilder silo, CoordClusterProviders wanted, CoordClusterProviders leftOut)
+    public DefaultProviders AddProviders(ISiloBuilder silo, CoordClusterOptions cluster)
     {
         var providers = new DefaultProviders(options => Configure(options, Permissions.None));
-        providers.AddTo(silo, wanted);
+        providers.AddTo(silo, cluster.Providers);
         silo.Services.AddSingleton(
             all => all.GetService<DevelopmentSilo>() is null ? Access : Access with { Members = 1 });
         StartStep.Add(silo, ServiceLifecycleStage.RuntimeInitialize, async (services, _, cancelled) =>
         {
             // The table of silos waits in the same way, but in a stage that is too late to refuse a wrong key.
             await UntilServedAsync(services, cancelled);
-            await providers.RefuseUnusedDataAsync(services, Root, leftOut, cancelled);
+            var connection = new CoordClientOptions();
+            Configure(connection, Permissions.None, root: "");
+            string serviceId = services.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
+            await new LeftBehindData(serviceId, providers.UsedBy(services), cluster).RefuseAsync(connection, cancelled);
         });
         return providers;
     }

@@ -57,7 +57,7 @@ internal static class Program
     /// <summary>The commands that run a silo or make its data.</summary>
     internal static Command[] SiloCommands() =>
     [
-        UpCommand.Create(), Postgres.InitDbCommand.Create(), SettingsCommand.Create(), KeyCommand.Create(),
+        UpCommand.Create(), InitDb.InitDbCommand.Create(), SettingsCommand.Create(), KeyCommand.Create(),
         ImportCommand.Create(), ExportCommand.Create(), RecoverCommand.Create(), BackupCommand.Create(),
     ];
 

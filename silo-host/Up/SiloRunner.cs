@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Console;
 using OpenTelemetry.Logs;
 using Orleans.Coord.Migration.Backup;
+using Orleans.Coord.Postgres;
 using Orleans.Coord.Replication;
-using Orleans.Coord.SiloHost.Postgres;
 using Orleans.Coord.SiloHost.Telemetry;
 using Orleans.Coord.Tree;
 

@@ -6,6 +6,7 @@ using Microsoft.AspNetCore.Connections;
 [assembly: InternalsVisibleTo("Orleans.Coord.Client.Grains")]
 [assembly: InternalsVisibleTo("Orleans.Coord.Grains")]
 [assembly: InternalsVisibleTo("Orleans.Coord.Grains.Tests")]
+[assembly: InternalsVisibleTo("Orleans.Coord.Postgres")]
 [assembly: InternalsVisibleTo("Orleans.Coord.Server")]
 
 namespace Orleans.Coord.Grains;

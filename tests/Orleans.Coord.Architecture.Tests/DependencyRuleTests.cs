@@ -32,11 +32,12 @@ public sealed class DependencyRuleTests
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
             "Grains.Abstractions", "Membership", "Runtime", "Client", "Client.Grains", "Clustering",
         ],
+        ["Postgres"] = ["Tcp", "Grains", "Grains.Abstractions", "Runtime", "Server"],
         ["Migration"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Runtime", "Client", "Cli"],
         ["SiloHost"] =
         [
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
-            "Grains.Abstractions", "Runtime", "Server", "Migration", "Cli",
+            "Grains.Abstractions", "Runtime", "Server", "Postgres", "Migration", "Cli",
         ],
         ["Testing"] =
             ["Primitives", "Consensus", "Tree", "Replication", "Gateway", "Runtime", "Server", "Client", "Recipes"],

@@ -48,7 +48,7 @@ internal static class Probes
             }
 
             HealthReport report = await services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
-            HealthReportEntry health = report.Entries.Values.Single();
+            HealthReportEntry health = report.Entries["coord-owner"];
             // A full tree is degraded. As with the program, such a silo is ready, but not healthy.
             bool isWell = health.Status >= (path == "/healthz" ? HealthStatus.Healthy : HealthStatus.Degraded);
             string text = isWell && path == "/mode"

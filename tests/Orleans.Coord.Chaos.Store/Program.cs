@@ -1,7 +1,7 @@
 // A silo of an application that has its own clustering, in Redis, and keeps the log in its grain storage. With
 // members=LIST it keeps the log on the silos' disks instead. It uses znode grains, a singleton, a job and a lock, and
 // prints each thing that was acknowledged. tests/Orleans.Coord.Chaos and tests/interop/stores.py start it, disturb it,
-// and check what it prints.
+// and check what it prints. With store=call it has AddCoordPostgres, and needs no Redis.
 using System.Diagnostics;
 using System.Net;
 using ChaosApplication;
@@ -22,15 +22,22 @@ bool hasHolders = given.GetValue<bool>("holders");
 string address = given["address"]!;
 builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter("Orleans.Coord", LogLevel.Information)
     .AddSimpleConsole(console => console.SingleLine = true);
+string service = given["service"] ?? "chaos";
 builder.UseOrleans(silo =>
 {
-    string service = given["service"] ?? "chaos";
-    silo.Configure<ClusterOptions>(ids => (ids.ClusterId, ids.ServiceId) = (given["cluster"] ?? service, service))
-        .ConfigureEndpoints(IPAddress.Parse(address), given.GetValue<int>("port"), gatewayPort: 0)
-        .UseRedisClustering(redis => redis.ConfigurationOptions = ConfigurationOptions.Parse(given["clustering"]!));
-    if (given["members"] is { } members)
+    if (given["store"] is "call" or "call-pgbouncer")
     {
-        silo.UseCoordCluster(coord =>
+        builder.AddCoordPostgres(given["connection"], coord =>
+        {
+            (coord.Name, coord.Address, coord.Port) = (service, address, given.GetValue<int>("port"));
+            (coord.Settings["ClientAddress"], coord.Settings["ClientPort"]) = (address, given["clientPort"]);
+            AddSettings(coord.Settings);
+        });
+        silo.Services.AddHealthChecks().AddCoordOwner();
+    }
+    else if (given["members"] is { } members)
+    {
+        WithRedisClustering(silo).UseCoordCluster(coord =>
         {
             (coord.Members, coord.KeyFile, coord.DataDirectory) = (members, given["key"], given["data"]);
             (coord.KeepClustering, coord.ClientPort) = (true, given.GetValue<int>("clientPort"));
@@ -39,7 +46,8 @@ builder.UseOrleans(silo =>
     }
     else
     {
-        silo.AddStore(given["store"]!, given["connection"]!, given.GetValue("deletes", false)).AddCoord(coord =>
+        WithRedisClustering(silo).AddStore(given["store"]!, given["connection"]!, given.GetValue("deletes", false));
+        silo.AddCoord(coord =>
         {
             coord.GrainStorage = Stores.Name;
             (coord.ClientAddress, coord.ClientPort) = (address, given.GetValue<int?>("clientPort"));
@@ -87,6 +95,11 @@ if (!isIdle)
 }
 
 await host.WaitForShutdownAsync();
+
+ISiloBuilder WithRedisClustering(ISiloBuilder silo) => silo
+    .Configure<ClusterOptions>(ids => (ids.ClusterId, ids.ServiceId) = (given["cluster"] ?? service, service))
+    .ConfigureEndpoints(IPAddress.Parse(address), given.GetValue<int>("port"), gatewayPort: 0)
+    .UseRedisClustering(redis => redis.ConfigurationOptions = ConfigurationOptions.Parse(given["clustering"]!));
 
 void AddSettings(IDictionary<string, string?> settings)
 {

@@ -84,7 +84,7 @@ public sealed class MessagesPageTests
         new[]
         {
             typeof(Program), typeof(Gateway.GatewayServer), typeof(Tcp.TcpPeerTransport), typeof(Grains.LocalReplica),
-            typeof(CoordServer), typeof(CoordSettings),
+            typeof(CoordServer), typeof(CoordSettings), typeof(Postgres.CoordPostgresOptions),
         }
             .SelectMany(type => type.Assembly.GetTypes())
             .SelectMany(type => type.GetMethods(

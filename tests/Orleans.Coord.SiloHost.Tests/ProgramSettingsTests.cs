@@ -17,15 +17,6 @@ public sealed class ProgramSettingsTests
         Assert.Equal(SettingsPage.Text(), page);
     }
 
-    [Fact]
-    public void A_URL_in_the_place_of_a_connection_string_is_refused_and_not_shown()
-    {
-        string message = Assert.Throws<StartupException>(
-            () => Postgres.Database.NameOf("postgres://app:hunter2@db/coord?sslmode=require")).Message;
-        Assert.DoesNotContain("hunter2", message, StringComparison.Ordinal);
-        Assert.Contains("A URL does not work", message, StringComparison.Ordinal);
-    }
-
     [Theory]
     [InlineData("Voters", "1,2,3", "--cluster 1=HOST,2=HOST,3=HOST")]
     [InlineData("ClusterDirectory", "elsewhere", "UseCoordCluster")]

@@ -94,26 +94,15 @@ def test_initialize_at_once(database):
 
 
 @suite.long_only
-def test_old_statements(database):
-    """a silo keeps no log in a database that an older version has prepared"""
-    database.query("UPDATE OrleansQuery SET QueryText = split_part(QueryText, 'WHERE CASE current_setting', 1)")
-    try:
-        with tempfile.TemporaryDirectory() as folder:
-            code, text = coord("up", "--port", "0", "--data", folder, "--set", database.setting(), "--set", STORED)
-        assert code == 1 and "Run ./coord init-db" in text, text
-    finally:
-        coord("init-db", "--set", database.setting())
-
-
-@suite.long_only
 def test_unfit_database(database):
     """a database that may forget, or cannot delete, is refused"""
     database.query("CREATE ROLE modest LOGIN; GRANT SELECT, INSERT, UPDATE ON ALL TABLES IN SCHEMA public TO modest")
-    for change, reason in (("Options=-c synchronous_commit=off", "has synchronous_commit = off"),
-                           ("Username=modest", "permission denied for table coord_record")):
+    for change, fsync, reason in (("", "off", "has fsync = off"),
+                                  ("Username=modest", "on", "permission denied for table coord_record")):
+        _configure(database, f"fsync = {fsync}")
         with tempfile.TemporaryDirectory() as folder:
             code, text = coord("up", "--port", "0", "--data", folder, "--set", f"{database.setting()};{change}",
-                               "--set", STORED)
+                               "--set", STORED, "--set", "Coord:TemporaryData=false")
         assert code == 1 and reason in text, text
 
 
@@ -144,12 +133,11 @@ def test_init_during_backup(database):
 
 
 @contextlib.contextmanager
-def _own_database(timeout_s=30):
+def _own_database():
     """Yields a new database, and a client of a silo that keeps the log there."""
     with postgres.Postgres() as database:
         assert postgres.coord("init-db", "--set", database.setting())[0] == 0
-        settings = [f"{database.setting()};Command Timeout={timeout_s}", STORED]
-        with servers.Server("coord", settings) as silo:
+        with servers.Server("coord", [database.setting(), STORED]) as silo:
             yield database, zkwire.Client(silo.port, timeout_ms=40_000)
 
 
@@ -158,11 +146,11 @@ def _configure(database, setting):
     database.query("SELECT pg_reload_conf(), pg_sleep(1)")
 
 
-def _waits_for_standby(database, client, disturb=lambda: None):
+def _waits_for_standby(database, client, disturb=lambda: None, seconds=7):
     _configure(database, "synchronous_standby_names = 'nobody'")
     with concurrent.futures.ThreadPoolExecutor() as pool:
         write = pool.submit(client.must, zkwire.create("/replicated"))
-        for _ in range(7):
+        for _ in range(seconds):
             early, _ = concurrent.futures.wait([write], timeout=1)
             disturb()
         _configure(database, "synchronous_standby_names = ''")
@@ -173,8 +161,8 @@ def _waits_for_standby(database, client, disturb=lambda: None):
 @suite.long_only
 def test_standby_and_timeout(_):
     """a write waits for the database's synchronous standby, even beyond the driver's time-out"""
-    with _own_database(timeout_s=2) as (database, client):
-        _waits_for_standby(database, client)
+    with _own_database() as (database, client):
+        _waits_for_standby(database, client, seconds=13)
 
 
 @suite.long_only
@@ -189,6 +177,8 @@ def test_standby_and_cancellation(_):
     """a write waits for the database's synchronous standby, even if an operator cancels that wait"""
     cancel = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'"
     with _own_database() as (database, client):
+        # Only a warning tells of the cancellation.
+        _configure(database, "client_min_messages = error")
         _waits_for_standby(database, client, lambda: database.query(cancel))
 
 

@@ -68,9 +68,10 @@ def test_postgres():
     if reason := postgres.missing("coord"):
         raise unittest.SkipTest(reason)
     with real_stores.Redis() as redis, postgres.Postgres() as database:
-        # Orleans' packages have no SQL. This makes the tables that its two providers need.
+        # Orleans' packages have no SQL. These make the tables that its two providers need.
         code, said = postgres.coord("init-db", "--set", database.setting())
         assert code == 0, said
+        database.load(servers.REPOSITORY / "tests/interop/orleans_storage.sql")
         move(f"--redis={redis.connection}", f"--postgres={database.setting().partition('=')[2]}")
 
 

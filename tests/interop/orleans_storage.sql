@@ -2,7 +2,7 @@
 -- which no package carries. What matters to us is kept: no key is unique, a first write inserts where it sees no row,
 -- the version is an integer, and a write that conflicts returns the version that it was given.
 
-CREATE TABLE OrleansQuery (QueryKey varchar(64) PRIMARY KEY, QueryText varchar(8000) NOT NULL);
+CREATE TABLE IF NOT EXISTS OrleansQuery (QueryKey varchar(64) PRIMARY KEY, QueryText varchar(8000) NOT NULL);
 
 CREATE TABLE OrleansStorage (
     ServiceId varchar(150) NOT NULL,

@@ -20,7 +20,8 @@ ENGINE = {"Client": ("Jute", "Net"), "Clustering": ("Membership",),
           "Server": ("Consensus", "Gateway", "Grains", "Replication", "Runtime", "Tcp", "Tree", "Wal")}
 # .NET 9 takes their libraries for .NET 8.
 WITHOUT_NET9 = [f"Orleans.Coord.{name}" for name in (
-    "Grains.Abstractions", "Client.Grains", "Clustering", "Testing", "Aspire.Hosting", "Server", "Diagnostics")]
+    "Grains.Abstractions", "Client.Grains", "Clustering", "Testing", "Aspire.Hosting", "Server", "Diagnostics",
+    "Postgres")]
 NAMES = WITHOUT_NET9 + [f"Orleans.Coord.{name}" for name in (
     "Primitives", "Client", "Recipes", "Client.Hosting", "OpenTelemetry", "DistributedLock", "RateLimiting",
     "ServiceDiscovery", "Aspire")]

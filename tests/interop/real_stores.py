@@ -151,7 +151,7 @@ class PgBouncer(Process):
 
     def __enter__(self):
         with contextlib.ExitStack() as ends:
-            self._database = ends.enter_context(Postgres())
+            self._database = ends.enter_context(self._behind())
             super().__enter__()
             self._ends = ends.pop_all()
         return self
@@ -159,6 +159,9 @@ class PgBouncer(Process):
     def __exit__(self, *_):
         super().__exit__()
         getattr(self, "_ends", contextlib.ExitStack()).close()
+
+    def _behind(self):
+        return Postgres()
 
     @property
     def connection(self):
@@ -272,5 +275,25 @@ class Postgres(postgres.Postgres):
             "SELECT count(*), coalesce(sum(length(PayloadBinary)), 0) FROM OrleansStorage").split("|")))
 
 
-STORES = {"postgres": Postgres, "pgbouncer": PgBouncer, "mariadb": MariaDb, "redis": Redis,
+class Call(Postgres):
+    """For AddCoordPostgres. It must leave the tables of Orleans' grain storage alone."""
+
+    kind = "call"
+
+
+class CallBehindPgBouncer(PgBouncer):
+    """For AddCoordPostgres, on an empty database, and with nothing added to the connection string."""
+
+    kind = "call-pgbouncer"
+
+    def _behind(self):
+        return Postgres(os.devnull)
+
+    @property
+    def connection(self):
+        return super().connection.replace(SAFE, "")
+
+
+STORES = {"call": Call, "call-pgbouncer": CallBehindPgBouncer,
+          "postgres": Postgres, "pgbouncer": PgBouncer, "mariadb": MariaDb, "redis": Redis,
           "tables": lambda: Azurite("table"), "blobs": lambda: Azurite("blob")}

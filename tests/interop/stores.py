@@ -1,5 +1,6 @@
 #!/usr/bin/python3
-"""`CoordSiloOptions.GrainStorage` on real stores, through Orleans' own providers.
+"""`CoordSiloOptions.GrainStorage` on real stores, through Orleans' own providers, and `AddCoordPostgres` (the
+stores "call" and "call-pgbouncer").
 
 Without --long, one short test runs on Redis. The logs of a test that failed stay in artifacts/chaos/stores.
 """
@@ -152,7 +153,7 @@ def test_slow_inserts(lab):
         assert_one_head(lab)
 
 
-@only_on("postgres")
+@only_on("postgres", "call")
 def test_hiccups(lab):
     """dark connections, a full pool and three seconds at a standby cost no lock"""
     def pause_of(fault):
@@ -180,10 +181,13 @@ def test_hiccups(lab):
             cluster.scale(2)
             pauses = [pause_of(switch.darken), pause_of(lambda: fill_pools(15))]
             cluster.check()
-            visit_standby()
-            cluster.wait(lambda: any("Connection Lifetime" in silo.ask("/healthz")[1] for silo in cluster.silos),
-                         "health to name the cure")
-        with Cluster(lab.store, lab.clustering, connection=f"{connection};{real_stores.SAFE}") as cluster:
+            # AddCoordPostgres needs no addition to the connection string.
+            if lab.store.kind != "call":
+                visit_standby()
+                cluster.wait(lambda: any("Connection Lifetime" in silo.ask("/healthz")[1] for silo in cluster.silos),
+                             "health to name the cure")
+                connection += f";{real_stores.SAFE}"
+        with Cluster(lab.store, lab.clustering, connection=connection) as cluster:
             cluster.scale(2)
             pauses.append(pause_of(visit_standby))
             cluster.check()
@@ -320,14 +324,16 @@ def test_lost_store(lab):
         assert silo.last["holding"].token > newest
 
 
-@only_on("postgres", "pgbouncer", "mariadb", "redis")
+@only_on("call", "call-pgbouncer", "postgres", "pgbouncer", "mariadb", "redis")
 def test_outage(lab):
     """the store crashes: health says so, a silo starts meanwhile, and afterwards nothing is lost"""
     with Cluster(lab.store, lab.clustering, **PATIENT) as cluster:
         cluster.scale(2)
         with store_cluster.away(lab.store):
             late = cluster.start()
-            cluster.wait(lambda: " ready\n" in late.log.read_text(), "a silo to start without the store")
+            # With AddCoordPostgres, Orleans' table of silos is away too, so the start waits.
+            sign = "[379]" if lab.store.kind.startswith("call") else " ready\n"
+            cluster.wait(lambda: sign in late.log.read_text(), "a silo to start without the store")
             cluster.wait(lambda: not any(silo.ask("/healthz")[0] for silo in cluster.silos), "health to fail")
         cluster.settle()
         cluster.wait(lambda: all(silo.ask("/healthz")[0] for silo in cluster.silos), "health to return")

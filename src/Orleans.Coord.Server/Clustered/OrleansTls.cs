@@ -22,13 +22,16 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
     /// <summary>Protects the connections between silos.</summary>
     public void ProtectSilos(SiloConnectionOptions connections)
     {
-        connections.ConfigureSiloInboundConnection(port => LimitHandshakes(port, AcceptSilo));
+        connections.ConfigureSiloInboundConnection(Accept);
         connections.ConfigureSiloOutboundConnection(Dial);
     }
 
     /// <summary>Protects the port for Orleans clients.</summary>
     public void ProtectGateway(SiloConnectionOptions connections) =>
         connections.ConfigureGatewayInboundConnection(port => LimitHandshakes(port, AcceptClient));
+
+    /// <summary>Protects the port for other silos.</summary>
+    public void Accept(IConnectionBuilder port) => LimitHandshakes(port, AcceptSilo);
 
     /// <summary>Protects a connection that a silo or an Orleans client opens to a silo.</summary>
     public void Dial(IConnectionBuilder connection) => connection.UseClientTls(Options(RefuseSilo));

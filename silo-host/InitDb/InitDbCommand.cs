@@ -1,7 +1,9 @@
 using System.CommandLine;
+using Npgsql;
+using Orleans.Coord.Postgres;
 using static Orleans.Coord.SiloHost.SettingOptions;
 
-namespace Orleans.Coord.SiloHost.Postgres;
+namespace Orleans.Coord.SiloHost.InitDb;
 
 /// <summary><c>./coord init-db</c>: prepares the database of setting <c>Coord:Database</c>.</summary>
 internal static class InitDbCommand
@@ -27,13 +29,24 @@ internal static class InitDbCommand
                 + "--set \"Coord:Database=Host=db.example;Database=coord;Username=coord;Password=...\".");
         }
 
-        string? cluster = settings.IsInStore ? settings.ClusterId : null;
-        if (await Database.InitializeAsync(settings.Database, cluster) is { } moved)
+        using Database database = PostgresCluster.Open(settings);
+        if (await database.StartAsync(connection => InitializeAsync(connection, settings)) is { } moved)
         {
             Console.WriteLine("coord: " + moved);
         }
 
         Console.WriteLine("coord: the database is ready for silos");
         return 0;
+    }
+
+    // Returns what has moved from replicas to an owner's log; null for nothing.
+    private static async Task<string?> InitializeAsync(NpgsqlConnection connection, CoordSettings settings)
+    {
+        await using NpgsqlTransaction turn = await Tables.TakeTurnAsync(connection);
+        await Tables.CreateAsync(connection);
+        await OrleansQueries.StoreAsync(connection);
+        string? moved = settings.IsInStore ? await ReplicaRows.MoveAsync(connection, settings.ClusterId) : null;
+        await turn.CommitAsync();
+        return moved;
     }
 }

@@ -1,64 +1,12 @@
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
-using Npgsql;
 using Orleans.Coord.Consensus;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Server.Owner;
-using Orleans.Coord.SiloHost;
-using Orleans.Coord.SiloHost.Postgres;
 using Orleans.Coord.Wal;
 
-namespace Orleans.Coord.Grains.Tests;
+namespace Orleans.Coord.Postgres.Tests;
 
-/// <summary>A silo whose grain storage is a real PostgreSQL, for all tests of a class.</summary>
-public sealed class SiloWithDatabase : IAsyncLifetime
-{
-    private IHost? _silo;
-
-    internal PostgresServer? Server { get; private set; }
-
-    internal CoordSettings Settings { get; private set; } = new();
-
-    internal IServiceProvider Services => _silo!.Services;
-
-    public async Task InitializeAsync()
-    {
-        if (!PostgresServer.IsInstalled)
-        {
-            return;
-        }
-
-        Server = new PostgresServer();
-        Settings = new CoordSettings { Database = Server.ConnectionString, Storage = "GrainStorage" };
-        await Database.InitializeAsync(Server.ConnectionString);
-        await Database.InitializeAsync(Server.ConnectionString);
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        int[] ports = FreePorts.Find(2);
-        builder.UseOrleans(silo =>
-        {
-            silo.UseLocalhostClustering(ports[0], ports[1]);
-            new PostgresCluster(Settings, NullLoggerFactory.Instance).AddStorage(silo);
-        });
-        _silo = builder.Build();
-        await _silo.StartAsync();
-    }
-
-    public async Task DisposeAsync()
-    {
-        if (_silo is not null)
-        {
-            await _silo.StopAsync();
-            _silo.Dispose();
-        }
-
-        Server?.End();
-    }
-}
-
-/// <summary>Replicas in Orleans' grain storage on a real PostgreSQL: what two owners at once can do.</summary>
-public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture<SiloWithDatabase>
+/// <summary>Records in a real PostgreSQL: what two owners at once can do.</summary>
+public sealed class GrainRecordStoreTests(SharedServer shared) : IClassFixture<SharedServer>
 {
     private static int _lastReplica;
 
@@ -68,10 +16,10 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
     [PostgresFact]
     public async Task Of_two_writers_one_wins_and_the_other_stops_and_loses_nothing_acknowledged()
     {
-        using var first = new Owner(silo, _replica);
+        using var first = new Owner(shared, _replica);
         first.Append(100);
         await first.AcknowledgedAsync(100);
-        using var second = new Owner(silo, _replica);
+        using var second = new Owner(shared, _replica);
         Assert.Equal(100, second.Log.LastIndex.Value);
         first.Append(1);
         StorageException stopped = await first.Failure;
@@ -84,7 +32,7 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
     [PostgresFact]
     public async Task Owners_that_take_over_in_the_midst_of_writes_find_all_that_was_acknowledged()
     {
-        var owner = new Owner(silo, _replica);
+        var owner = new Owner(shared, _replica);
         for (int round = 0; round < 10; round++)
         {
             long before = owner.Log.LastIndex.Value;
@@ -98,7 +46,7 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
                 }
             });
             await owner.AcknowledgedAsync(before + 20);
-            owner = new Owner(silo, _replica);
+            owner = new Owner(shared, _replica);
             // It may still finish what it had begun before the takeover, and nothing after it.
             await writing;
             Assert.True(owner.Log.LastIndex.Value >= writer.Acknowledged);
@@ -166,23 +114,21 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
     [PostgresFact]
     public async Task A_database_that_crashes_makes_writes_wait()
     {
-        using var owner = new Owner(silo, _replica);
+        using var owner = new Owner(shared, _replica);
         owner.Append(10);
         await owner.AcknowledgedAsync(10);
-        Task restart = Task.Run(silo.Server!.Restart);
+        Task restart = Task.Run(shared.Server.Restart);
         owner.Append(10);
         await restart;
         await owner.AcknowledgedAsync(20);
         Assert.False(owner.Failure.IsCompleted);
-        // The next test must not meet a connection that the crash has cut.
-        NpgsqlConnection.ClearAllPools();
+        await shared.ReconnectAsync();
     }
 
-    private GrainRecordStore Records() => RecordsOf(silo, _replica);
+    private GrainRecordStore Records() => RecordsOf(shared, _replica);
 
-    private static GrainRecordStore RecordsOf(SiloWithDatabase silo, ReplicaId replica) => new(
-        silo.Services.GetRequiredKeyedService<Storage.IGrainStorage>(IClusterDatabase.ProviderName), "coord-log",
-        $"{replica}", Eventually.Patience);
+    private static GrainRecordStore RecordsOf(SharedServer shared, ReplicaId replica) =>
+        new(new RecordTable(shared.Database, "test"), "coord-log", $"{replica}", Eventually.Patience);
 
     /// <summary>One owner of the replica's data.</summary>
     private sealed class Owner : ILogStoreObserver, IDisposable
@@ -196,9 +142,9 @@ public sealed class GrainRecordStoreTests(SiloWithDatabase silo) : IClassFixture
         private long _next;
         private long _acknowledged;
 
-        public Owner(SiloWithDatabase silo, ReplicaId replica)
+        public Owner(SharedServer shared, ReplicaId replica)
         {
-            _store = new RecordDisk(RecordsOf(silo, replica), "owner", static _ => { });
+            _store = new RecordDisk(RecordsOf(shared, replica), "owner", static _ => { });
             _directory = DataDirectory.Open(
                 "/coord", new WalOptions { SegmentBytes = 1 << 20, QuickSegmentBytes = 1 << 18 }, _store);
             _next = _directory.Log.LastIndex.Value;

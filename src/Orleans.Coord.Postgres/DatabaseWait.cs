@@ -2,7 +2,7 @@ using System.Data.Common;
 using Microsoft.Extensions.Logging;
 using Npgsql;
 
-namespace Orleans.Coord.SiloHost.Postgres;
+namespace Orleans.Coord.Postgres;
 
 /// <summary>
 /// A silo that starts while its database is away or slow waits for it, as a running one does. After a power cut the two
@@ -20,7 +20,7 @@ internal static partial class DatabaseWait
     /// <exception cref="OperationCanceledException">The silo is stopped.</exception>
     public static async Task UntilItAnswersAsync(Func<Task> work, ILogger logger, CancellationToken cancelled)
     {
-        while (true)
+        for (int tries = 0; ; tries++)
         {
             try
             {
@@ -29,7 +29,10 @@ internal static partial class DatabaseWait
             }
             catch (StartupException e) when (Causes(e).FirstOrDefault(IsAway) is { } cause)
             {
-                Waits(logger, (cause.InnerException ?? cause).Message);
+                if (tries % 10 == 0)
+                {
+                    Waits(logger, (cause.InnerException ?? cause).Message);
+                }
             }
 
             await Task.Delay(_pause, cancelled);
@@ -52,7 +55,7 @@ internal static partial class DatabaseWait
 
     [LoggerMessage(
         379, LogLevel.Warning,
-        "The database of Coord:Database is not available: {Reason}. This silo waits for it. Check the "
-        + "database, the network to it, and the address in the setting")]
+        "The database is not available: {Reason}. The start waits for it. Check the database, the network to it, and "
+        + "the address in the connection string")]
     private static partial void Waits(ILogger logger, string reason);
 }

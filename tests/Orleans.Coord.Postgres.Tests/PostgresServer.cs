@@ -1,7 +1,8 @@
 using System.Diagnostics;
 using System.Globalization;
+using Npgsql;
 
-namespace Orleans.Coord.Grains.Tests;
+namespace Orleans.Coord.Postgres.Tests;
 
 /// <summary>A PostgreSQL server of its own in a temporary folder; as root it runs as the user postgres.</summary>
 internal sealed class PostgresServer
@@ -10,9 +11,12 @@ internal sealed class PostgresServer
 
     private readonly string _folder = Directory.CreateTempSubdirectory("coord-postgres-").FullName;
     private readonly int _port = FreePorts.Find();
+    private readonly string _options;
 
-    public PostgresServer()
+    /// <param name="options">For the server's command line.</param>
+    public PostgresServer(string options = "")
     {
+        _options = options;
         if (IsRoot)
         {
             Run("/usr/bin/chown", "postgres", _folder);
@@ -29,6 +33,22 @@ internal sealed class PostgresServer
         CultureInfo.InvariantCulture, $"Host=127.0.0.1;Port={_port};Username=coord;Database=postgres;Timeout=30");
 
     private static bool IsRoot => Environment.UserName == "root";
+
+    /// <summary>Runs statements as the administrator, and returns the first value.</summary>
+    public static async Task<object?> AskAsync(string connectionString, string statements)
+    {
+        await using var connection = new NpgsqlConnection($"{connectionString};Pooling=false");
+        await connection.OpenAsync();
+        return await Database.AskAsync(connection, statements);
+    }
+
+    /// <summary>Makes an empty database, and returns its connection string.</summary>
+    public async Task<string> NewDatabaseAsync()
+    {
+        string name = $"test_{Guid.NewGuid():N}";
+        await AskAsync(ConnectionString, $"CREATE DATABASE {name}");
+        return $"{ConnectionString};Database={name}";
+    }
 
     /// <summary>Ends the server as a crash would, and starts it again.</summary>
     public void Restart()
@@ -47,7 +67,8 @@ internal sealed class PostgresServer
     private void Start() => Run(
         "pg_ctl", "start", "--wait", "--timeout=180", "--silent", $"--log={_folder}/log",
         string.Create(
-            CultureInfo.InvariantCulture, $"--options=-p {_port} -k {_folder} -c listen_addresses=127.0.0.1"));
+            CultureInfo.InvariantCulture,
+            $"--options=-p {_port} -k {_folder} -c listen_addresses=127.0.0.1 {_options}"));
 
     private void Run(string program, params string[] options)
     {

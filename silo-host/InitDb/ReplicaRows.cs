@@ -1,9 +1,10 @@
 using System.Globalization;
 using Npgsql;
 using Orleans.Coord.Migration.Replicas;
+using Orleans.Coord.Postgres;
 using Orleans.Coord.Tree;
 
-namespace Orleans.Coord.SiloHost.Postgres;
+namespace Orleans.Coord.SiloHost.InitDb;
 
 /// <summary>
 /// Moves the rows of the replicas that 0.4.0 kept with <c>Storage=GrainStorage</c> to one owner's log. That is one
@@ -12,11 +13,6 @@ namespace Orleans.Coord.SiloHost.Postgres;
 internal static class ReplicaRows
 {
     private const string InUse = "service_id = $1 AND state_name = 'coord.record'";
-
-    // A replica's head names its writer as "silo 2 (process ...)", after 25 bytes. An owner's has an address there.
-    private const string Heads =
-        $"SELECT key FROM coord_record WHERE {InUse} AND key ~ '^[0-9]+/head$' "
-        + "AND substring(payload FROM 26 FOR 5) = 'silo '";
 
     // A running silo renews its row every five seconds.
     private const string Running =
@@ -30,20 +26,6 @@ internal static class ReplicaRows
     private const string Insert =
         "INSERT INTO coord_record (service_id, state_name, n0, n1, key, payload, version) "
         + "VALUES ($1, 'coord.record', 0, 0, $2, $3, 0) ON CONFLICT DO NOTHING";
-
-    /// <summary>Keeps a silo from beginning an empty log beside the replicas.</summary>
-    /// <exception cref="StartupException">There are replicas.</exception>
-    public static async Task RefuseAsync(NpgsqlDataSource source, string clusterId)
-    {
-        await using NpgsqlConnection connection = await source.OpenConnectionAsync();
-        await using NpgsqlCommand heads = Command(connection, Heads, clusterId);
-        if (await heads.ExecuteScalarAsync() is not null)
-        {
-            throw new StartupException(
-                "The database has the tree in replicas, as 0.4.0 kept it, so this silo would serve an empty one. Stop "
-                + "all silos, and run coord init-db once with the same settings. It moves the tree.");
-        }
-    }
 
     /// <summary>Moves the tree in the caller's transaction. Returns what happened; null without replicas.</summary>
     /// <exception cref="StartupException">The tree cannot be moved. The caller must not commit.</exception>
@@ -98,7 +80,8 @@ internal static class ReplicaRows
     private static async Task<List<string>> LockHeadsAsync(NpgsqlConnection connection, string clusterId)
     {
         var heads = new List<string>();
-        await using NpgsqlCommand command = Command(connection, Heads + " ORDER BY key FOR UPDATE", clusterId);
+        await using NpgsqlCommand command =
+            Command(connection, Tables.ReplicaHeads + " ORDER BY key FOR UPDATE", clusterId);
         await using NpgsqlDataReader rows = await command.ExecuteReaderAsync();
         while (await rows.ReadAsync())
         {
@@ -128,11 +111,11 @@ internal static class ReplicaRows
         return await command.ExecuteNonQueryAsync() == 1;
     }
 
-    // A large tree may take longer than the driver's 30 s.
+    // A large tree may take longer than other statements may.
     private static NpgsqlCommand Command(NpgsqlConnection connection, string text, params object[] values)
     {
-        var command = new NpgsqlCommand(text, connection) { CommandTimeout = 0 };
-        Array.ForEach(values, value => command.Parameters.AddWithValue(value));
+        NpgsqlCommand command = Database.Command(connection, text, values);
+        command.CommandTimeout = 0;
         return command;
     }
 }

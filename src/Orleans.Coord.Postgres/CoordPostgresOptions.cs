@@ -1,0 +1,40 @@
+using Npgsql;
+
+namespace Orleans.Coord.Postgres;
+
+/// <summary>Options of <c>AddCoordPostgres</c>. Most applications need none.</summary>
+public sealed class CoordPostgresOptions
+{
+    /// <summary>
+    /// Processes with one name share their locks, jobs and configuration, and other names keep apart. By default it is
+    /// the host's application name. That default is refused if the database knows only other names.
+    /// </summary>
+    public string? Name { get; set; }
+
+    /// <summary>
+    /// The IP address at which the other replicas reach this one. By default it is the loopback in Development, and
+    /// otherwise this machine's address on the way to the database.
+    /// </summary>
+    public string? Address { get; set; }
+
+    /// <summary>
+    /// The port for the other replicas. By default it is 11111, or any free port if that one is taken or the replica
+    /// is on the loopback.
+    /// </summary>
+    public int? Port { get; set; }
+
+    /// <summary>
+    /// The key that keeps strangers off that port, as <c>coord key new</c> makes it. By default the first replica makes
+    /// one, and keeps it in the database.
+    /// </summary>
+    public string? Key { get; set; }
+
+    /// <summary>Changes how the database is reached, for instance with a provider of short-lived passwords.</summary>
+    public Action<NpgsqlDataSourceBuilder>? ConfigureDataSource { get; set; }
+
+    /// <summary>
+    /// Settings by the names in <c>docs/SETTINGS.md</c>, as <c>AddCoord</c> takes them. For instance,
+    /// <c>["ClientPort"]</c> opens a port for <c>coord</c> and for ZooKeeper clients.
+    /// </summary>
+    public IDictionary<string, string?> Settings { get; } = new Dictionary<string, string?>(SaslUserNames.Comparer);
+}

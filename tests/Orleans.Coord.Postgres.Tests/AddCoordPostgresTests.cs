@@ -1,0 +1,222 @@
+using System.Net;
+using System.Net.Security;
+using System.Net.Sockets;
+using System.Security.Cryptography.X509Certificates;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Orleans.Coord.Recipes;
+using Orleans.Coord.Server;
+using static Orleans.Coord.Postgres.Tests.PostgresServer;
+
+namespace Orleans.Coord.Postgres.Tests;
+
+/// <summary>The one call, in hosts of this process on a real PostgreSQL.</summary>
+public sealed class AddCoordPostgresTests(SharedServer shared) : IClassFixture<SharedServer>
+{
+    [PostgresFact]
+    public async Task Replicas_that_start_at_once_make_the_tables_and_one_key_and_leave_other_tables_alone()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        await AskAsync(database, "CREATE TABLE OrleansQuery (QueryKey text); CREATE TABLE OrleansStorage (a int)");
+        Replica[] replicas = await Task.WhenAll(Enumerable.Range(0, 3).Select(_ => Task.Run(() => Replica.StartAsync(
+            $"{database};Options=-c default_transaction_isolation=serializable", environment: "Production"))));
+
+        await using (await replicas[0].Lock.AcquireAsync().Soon())
+        {
+            Assert.Null(await replicas[1].Lock.TryAcquireAsync().Soon());
+            Assert.Null(await replicas[2].Lock.TryAcquireAsync().Soon());
+        }
+
+        await Eventually.TrueAsync(
+            async () => (await replicas[2].HealthAsync()).Status == HealthStatus.Healthy, "the replica is healthy");
+        await Task.WhenAll(replicas.Select(static replica => replica.DisposeAsync().AsTask()));
+        Assert.Equal(0L, await AskAsync(database, "SELECT count(*) FROM OrleansQuery"));
+        Assert.Equal("coord_cluster coord_record coord_silo orleansquery orleansstorage", await AskAsync(
+            database,
+            "SELECT string_agg(tablename, ' ' ORDER BY tablename) FROM pg_tables WHERE schemaname = 'public'"));
+    }
+
+    [PostgresFact]
+    public async Task A_second_application_says_whether_it_shares_the_locks_of_the_first()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        await using Replica shop = await Replica.StartAsync(database);
+        await using CoordHandle held = await shop.Lock.AcquireAsync().Soon();
+
+        string refusal = await RefusalAsync(() => Replica.StartAsync(database, application: "Billing"));
+        Assert.Contains("coord.Name = \"Shop\"", refusal, StringComparison.Ordinal);
+        Assert.Contains("coord.Name = \"Billing\"", refusal, StringComparison.Ordinal);
+
+        await using Replica apart = await Replica.StartAsync(database, coord => coord.Name = "Billing", "Billing");
+        await using CoordHandle own = await apart.Lock.AcquireAsync().Soon();
+        await using Replica worker = await Replica.StartAsync(database, coord => coord.Name = "Shop", "Worker");
+        Assert.Null(await worker.Lock.TryAcquireAsync().Soon());
+    }
+
+    [PostgresFact]
+    public async Task An_account_that_may_not_create_tables_gets_a_script_with_which_it_starts()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        await AskAsync(database, "CREATE USER \"Modest one\"");
+        string modest = $"{database};Username=Modest one";
+
+        string refusal = await RefusalAsync(() => Replica.StartAsync(modest, environment: "Production"));
+        await AskAsync(database, refusal.Split("run this script:")[1]);
+
+        await using Replica replica = await Replica.StartAsync(modest, environment: "Production");
+        await using CoordHandle held = await replica.Lock.AcquireAsync().Soon();
+    }
+
+    [PostgresFact]
+    public async Task Only_who_has_the_key_gets_an_answer_from_the_port_and_a_given_key_wins()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        string given = Tcp.EnsembleKey.NewText();
+        (int port, int other) = (FreePorts.Find(), FreePorts.Find());
+        await using Replica plain = await Replica.StartAsync(database, coord => coord.Port = port, "Shop", "Test");
+        string kept = (string)(await AskAsync(
+            database, "SELECT encode(payload, 'escape') FROM coord_record WHERE state_name = 'coord.key'"))!;
+        await using Replica keyed = await Replica.StartAsync(
+            database, coord => (coord.Name, coord.Port, coord.Key) = ("Keyed", other, given));
+
+        Assert.Equal((true, false), (await GreetsAsync(port, kept), await GreetsAsync(port, given)));
+        Assert.Equal((false, true), (await GreetsAsync(other, kept), await GreetsAsync(other, given)));
+    }
+
+    [PostgresFact]
+    public async Task In_development_a_replica_is_on_the_loopback_and_has_no_key()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        await using Replica replica = await Replica.StartAsync(database);
+
+        Assert.Equal("127.0.0.1 0", await AskAsync(database, "SELECT address || ' ' || gateway_port FROM coord_silo"));
+        Assert.Equal(0L, await AskAsync(database, "SELECT count(*) FROM coord_record WHERE state_name = 'coord.key'"));
+    }
+
+    [PostgresFact]
+    public async Task A_replica_on_the_loopback_of_another_machine_is_refused_while_it_lives()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        await AskAsync(database, Tables.Script + "INSERT INTO coord_cluster VALUES ('Shop')");
+        await AskAsync(database, RowOf("laptop", FreePorts.Find(), status: 3));
+
+        Task<string> refusal = RefusalAsync(() => Replica.StartAsync(database));
+        await RenewUntilAsync(database, "laptop", () => Task.FromResult(refusal.IsCompleted));
+        Assert.Contains("runs on laptop at 127.0.0.1:", await refusal, StringComparison.Ordinal);
+
+        await AskAsync(database, "UPDATE coord_silo SET alive = now() - interval '1 minute'");
+        await using Replica replica = await Replica.StartAsync(database);
+    }
+
+    [PostgresFact]
+    public async Task Health_names_a_living_replica_that_cannot_be_reached_and_not_one_that_has_ended()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        await using Replica replica = await Replica.StartAsync(database, environment: "Production");
+        int closed = FreePorts.Find();
+        await AskAsync(database, RowOf("killed", FreePorts.Find(), status: 2) + RowOf("walled", closed, status: 2));
+
+        HealthReportEntry health = default;
+        await RenewUntilAsync(database, "walled", async () =>
+            (health = (await replica.HealthAsync()).Entries["coord-replicas"]).Status != HealthStatus.Healthy);
+
+        Assert.Equal(HealthStatus.Degraded, health.Status);
+        Assert.Contains($"replica on walled at 127.0.0.1:{closed}.", health.Description, StringComparison.Ordinal);
+    }
+
+    [PostgresFact]
+    public async Task A_database_without_fsync_is_only_for_development_and_tests()
+    {
+        var server = new PostgresServer("-c fsync=off -c synchronous_commit=off");
+        try
+        {
+            string database = server.ConnectionString;
+            Assert.Contains(
+                "fsync = off", await RefusalAsync(() => Replica.StartAsync(database, environment: "Production")),
+                StringComparison.Ordinal);
+            await (await Replica.StartAsync(database)).DisposeAsync();
+            await using Replica test = await Replica.StartAsync(
+                database, coord => coord.Settings["TemporaryData"] = "true", environment: "Test");
+        }
+        finally
+        {
+            server.End();
+        }
+    }
+
+    [Fact]
+    public async Task An_application_with_its_own_Orleans_is_sent_to_AddCoord()
+    {
+        const string Unused = "Host=127.0.0.1;Port=1";
+        HostApplicationBuilder before = Replica.Builder(), after = Replica.Builder(), renamed = Replica.Builder();
+        before.UseOrleans(static silo => silo.UseLocalhostClustering());
+        after.AddCoordPostgres(Unused).UseOrleans(static silo => silo.UseLocalhostClustering());
+        renamed.AddCoordPostgres(Unused).Services.Configure<ClusterOptions>(static ids => ids.ServiceId = "other");
+
+        string[] refusals =
+        [
+            Assert.Throws<CoordServerException>(() => before.AddCoordPostgres(Unused)).Message,
+            await RefusalAsync(() => Replica.StartAsync(after)), await RefusalAsync(() => Replica.StartAsync(renamed)),
+        ];
+        Assert.All(refusals, static one => Assert.Contains("call AddCoord instead", one, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(null, "", "", "It names no Host")]
+    [InlineData("postgres://app:hunter2@db/coord?sslmode=require", "", "", "A URL does not work")]
+    [InlineData("Host=db;Port=high;Password=hunter2", "", "", "not a PostgreSQL connection string")]
+    [InlineData("Host=db", "Name", " ", "CoordPostgresOptions.Name")]
+    [InlineData("Host=db", "Address", "0.0.0.0", "CoordPostgresOptions.Address")]
+    [InlineData("Host=db", "Port", 70_000, "CoordPostgresOptions.Port")]
+    [InlineData("Host=db", "Key", "hunter2", "CoordPostgresOptions.Key")]
+    public void What_cannot_be_used_is_named_and_no_secret_is_shown(
+        string? connectionString, string option, object value, string cause)
+    {
+        var refusal = Assert.Throws<CoordServerException>(() => Replica.Builder().AddCoordPostgres(
+            connectionString, coord => typeof(CoordPostgresOptions).GetProperty(option)?.SetValue(coord, value)));
+        Assert.Contains(cause, refusal.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("hunter2", refusal.ToString(), StringComparison.Ordinal);
+    }
+
+    private static async Task<string> RefusalAsync(Func<Task> start) =>
+        (await Assert.ThrowsAsync<CoordServerException>(start)).Message;
+
+    private static string RowOf(string host, int port, int status) =>
+        $"INSERT INTO coord_silo VALUES ('Shop', '127.0.0.1', {port}, 1, 'silo', '{host}', {status}, 0, '', "
+        + "now(), now());";
+
+    private static Task RenewUntilAsync(string database, string host, Func<Task<bool>> isDone) => Eventually.TrueAsync(
+        async () =>
+        {
+            await AskAsync(database, $"UPDATE coord_silo SET alive = now() WHERE host = '{host}'");
+            await Task.Delay(500);
+            return await isDone();
+        },
+        $"the replica on {host} is noticed");
+
+    // A silo sends its greeting to whoever has passed the handshake.
+    private static async Task<bool> GreetsAsync(int port, string key)
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, port);
+        await using var tls = new SslStream(client.GetStream());
+        X509Certificate2 own = EnsembleCertificate.FromText(key).Certificate;
+        try
+        {
+            await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
+            {
+                TargetHost = EnsembleCertificate.HostName,
+                ApplicationProtocols = [new SslApplicationProtocol("Orleans1")],
+                LocalCertificateSelectionCallback = (_, _, _, _, _) => own,
+                RemoteCertificateValidationCallback = static (_, shown, _, _) => shown is not null,
+            });
+            return await tls.ReadAsync(new byte[1]).AsTask().Soon() == 1;
+        }
+        catch (Exception e) when (e is IOException or System.Security.Authentication.AuthenticationException)
+        {
+            return false;
+        }
+    }
+}

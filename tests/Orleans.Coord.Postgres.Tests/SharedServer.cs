@@ -1,0 +1,37 @@
+namespace Orleans.Coord.Postgres.Tests;
+
+/// <summary>A real PostgreSQL for all tests of a class. Its first database has the tables.</summary>
+public sealed class SharedServer : IAsyncLifetime, IDisposable
+{
+    private PostgresServer? _server;
+    private Database? _database;
+
+    internal PostgresServer Server => _server!;
+
+    internal Database Database => _database!;
+
+    public async Task InitializeAsync()
+    {
+        if (PostgresServer.IsInstalled)
+        {
+            _server = new PostgresServer();
+            await ReconnectAsync();
+        }
+    }
+
+    /// <summary>Gives up the connections, so that the next test meets none that a crash has cut.</summary>
+    public async Task ReconnectAsync()
+    {
+        await PostgresServer.AskAsync(Server.ConnectionString, Tables.Script);
+        _database?.Dispose();
+        _database = new Database(Server.ConnectionString, "The test's");
+    }
+
+    public Task DisposeAsync() => Task.CompletedTask;
+
+    public void Dispose()
+    {
+        _database?.Dispose();
+        _server?.End();
+    }
+}

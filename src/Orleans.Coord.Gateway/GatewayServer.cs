@@ -302,6 +302,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
 
     private IPEndPoint Accept(IPEndPoint endPoint, bool tls)
     {
+        FreePorts.RequireUnshared(endPoint);
         Socket listener = SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
         try
         {

@@ -9,6 +9,11 @@ namespace Orleans.Coord;
 /// </summary>
 internal static class CertificateFiles
 {
+    // Windows' errors if its store of keys is missing or closed.
+    private const uint FileNotFound = 0x8007_0002;
+    private const uint AccessDenied = 0x8007_0005;
+    private const uint NoKeySet = 0x8009_0016;
+
     /// <summary>Whether an exception says that a file is missing, forbidden, or has other content.</summary>
     public static bool IsUnreadable(Exception exception) =>
         exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException;
@@ -37,7 +42,7 @@ internal static class CertificateFiles
         X509Certificate2Collection all = [];
         if (IsPkcs12(file))
         {
-            all = X509CertificateLoader.LoadPkcs12Collection(File.ReadAllBytes(file), password);
+            all = Importing(() => X509CertificateLoader.LoadPkcs12Collection(File.ReadAllBytes(file), password));
         }
         else
         {
@@ -69,13 +74,29 @@ internal static class CertificateFiles
 
         using (certificate)
         {
-            X509Certificate2 imported =
-                X509CertificateLoader.LoadPkcs12Collection(certificate.Export(X509ContentType.Pkcs12), null)[0];
+            X509Certificate2 imported = Importing(
+                () => X509CertificateLoader.LoadPkcs12Collection(certificate.Export(X509ContentType.Pkcs12), null))[0];
             // The import has written the key to the user's profile. Only disposal deletes it, and no finalizer runs at
             // the end of a process.
             var weak = new WeakReference<X509Certificate2>(imported);
             AppDomain.CurrentDomain.ProcessExit += (_, _) => (weak.TryGetTarget(out var live) ? live : null)?.Dispose();
             return imported;
+        }
+    }
+
+    /// <summary>Runs an import of private keys, and explains if Windows has no place for them.</summary>
+    public static X509Certificate2Collection Importing(Func<X509Certificate2Collection> import)
+    {
+        try
+        {
+            return import();
+        }
+        catch (CryptographicException e) when ((uint)e.HResult is FileNotFound or AccessDenied or NoKeySet)
+        {
+            throw new CryptographicException(
+                $"Windows cannot store a private key for TLS ({e.Message.Trim()}). It needs the profile of this "
+                + "process's user. In App Service, set WEBSITE_LOAD_USER_PROFILE to 1. In IIS, turn on Load User "
+                + "Profile for the application pool.", e);
         }
     }
 

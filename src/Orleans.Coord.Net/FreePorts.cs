@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using System.Net;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 
 namespace Orleans.Coord;
@@ -59,13 +60,50 @@ internal static class FreePorts
     {
         try
         {
-            using var listener = new TcpListener(address ?? IPAddress.Loopback, port);
+            var endPoint = new IPEndPoint(address ?? IPAddress.Loopback, port);
+            RequireUnshared(endPoint);
+            using var listener = new TcpListener(endPoint);
             listener.Start();
             return port != 0;
         }
         catch (Exception e) when (e is SocketException or ArgumentOutOfRangeException)
         {
             return false;
+        }
+    }
+
+    /// <summary>
+    /// Refuses what Linux refuses by itself. Windows and macOS let one program listen on 127.0.0.1:2181 beside another
+    /// on *:2181, and then each gets some of the other's clients.
+    /// </summary>
+    /// <exception cref="SocketException">Another listener has this port.</exception>
+    public static void RequireUnshared(IPEndPoint endPoint)
+    {
+        if (!OperatingSystem.IsLinux() && Listeners().Any(other => Overlap(endPoint, other)))
+        {
+            throw new SocketException((int)SocketError.AddressAlreadyInUse);
+        }
+    }
+
+    /// <summary>Whether a connection could be meant for either listener.</summary>
+    public static bool Overlap(IPEndPoint one, IPEndPoint other) =>
+        one.Port == other.Port && (Covers(one.Address, other.Address) || Covers(other.Address, one.Address));
+
+    // A listener on all addresses of IPv6 usually takes those of IPv4 too.
+    private static bool Covers(IPAddress wide, IPAddress narrow) => wide.Equals(narrow)
+        || wide.Equals(IPAddress.IPv6Any)
+        || (wide.Equals(IPAddress.Any) && narrow.AddressFamily == AddressFamily.InterNetwork);
+
+    private static IPEndPoint[] Listeners()
+    {
+        try
+        {
+            return IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners();
+        }
+        catch (NetworkInformationException)
+        {
+            // A sandbox may hide them.
+            return [];
         }
     }
 

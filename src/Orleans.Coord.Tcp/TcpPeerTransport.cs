@@ -172,6 +172,7 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
                 socket.DualMode = true;
             }
 
+            FreePorts.RequireUnshared(endPoint);
             socket.Bind(endPoint);
             socket.Listen();
             return socket;

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
@@ -55,9 +56,10 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
     {
         try
         {
+            FreePorts.RequireUnshared(EndPoint);
             await _server.StartAsync(this, cancellationToken);
         }
-        catch (IOException exception)
+        catch (Exception exception) when (exception is IOException or SocketException)
         {
             throw GatewayBindException.For(EndPoint, exception);
         }

@@ -23,7 +23,7 @@ internal sealed record NumberedFile(string Path, long Zxid, string Suffix)
     ];
 
     /// <summary>Opens the file without decompressing it.</summary>
-    public FileStream Open() => new(Path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, 1 << 16);
+    public FileStream Open() => SharedFile.OpenRead(Path, 1 << 16);
 
     /// <summary>The content of a snapshot, decompressed according to its suffix.</summary>
     /// <exception cref="InvalidDataException">The suffix is unknown.</exception>

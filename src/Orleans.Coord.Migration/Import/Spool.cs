@@ -79,8 +79,11 @@ internal sealed class Spool : IDisposable
             znode.Acl,
             znode.Stat with { EphemeralOwner = znode.Owner.Encoded },
             znode.CreatedChildren));
-        _file.Flush();
+        // Windows does not rename an open file.
+        _file.Dispose();
         File.Move(aside, _path, overwrite: true);
+        _file = OpenFile(_path, FileMode.Open);
+        _file.Position = _file.Length;
         _compactBytes = Math.Max(SmallBytes, _file.Position * 2);
     }
 

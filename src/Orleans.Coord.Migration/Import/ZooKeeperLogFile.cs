@@ -42,7 +42,7 @@ internal sealed class ZooKeeperLogFile : IDisposable
     public static ZooKeeperLogFile Open(string path)
     {
         var log = new ZooKeeperLogFile(
-            new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, bufferSize: 0));
+            SharedFile.OpenRead(path, bufferBytes: 0));
         try
         {
             log.ReadHeader();

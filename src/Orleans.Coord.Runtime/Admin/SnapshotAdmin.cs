@@ -95,7 +95,7 @@ internal sealed class SnapshotAdmin(
 
     // A store soon writes over the records of an old snapshot, so a slow download gets a copy. Its tree is small.
     private Task<Stream> OpenAsync(string path) => disk is not RecordDisk
-        ? Task.FromResult<Stream>(File.OpenRead(path))
+        ? Task.FromResult<Stream>(SharedFile.OpenRead(path))
         : Task.Factory.StartNew<Stream>(
             () =>
             {

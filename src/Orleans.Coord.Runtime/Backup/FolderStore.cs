@@ -95,7 +95,7 @@ internal sealed class FolderStore(string folder) : IBackupStore
     /// <inheritdoc/>
     public Task GetAsync(string name, Stream target, CancellationToken cancellationToken) => Doing(async () =>
     {
-        await using FileStream file = File.OpenRead(Path.Combine(folder, name));
+        await using FileStream file = SharedFile.OpenRead(Path.Combine(folder, name));
         await file.CopyToAsync(target, cancellationToken);
         return true;
     });

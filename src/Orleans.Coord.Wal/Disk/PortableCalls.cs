@@ -139,7 +139,12 @@ internal static partial class PortableCalls
     private static bool IsUnsupported() =>
         Marshal.GetLastPInvokeError() is var number && (number is Invalid or WrongDevice || number == NotSupported);
 
-    private static IOException LastError() => new(Marshal.GetLastPInvokeErrorMessage(), Marshal.GetLastPInvokeError());
+    private static IOException LastError()
+    {
+        // On Windows, asking for the message resets the number.
+        int number = Marshal.GetLastPInvokeError();
+        return new IOException(Marshal.GetPInvokeErrorMessage(number), number);
+    }
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags);

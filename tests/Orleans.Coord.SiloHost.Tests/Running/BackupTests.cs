@@ -556,7 +556,7 @@ public sealed class BackupTests : IDisposable
     }
 
     /// <summary>A client that creates znodes.</summary>
-    private sealed class Writer(ZooKeeperConnection connection) : IDisposable
+    internal sealed class Writer(ZooKeeperConnection connection) : IDisposable
     {
         public static Writer Connect(TestEnsemble silos, int id) =>
             new(ZooKeeperConnection.Open("127.0.0.1", (ushort)silos.ClientPort(id), 30_000));

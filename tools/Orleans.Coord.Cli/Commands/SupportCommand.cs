@@ -137,7 +137,8 @@ internal sealed partial class SupportCommand : CliCommand
 
         foreach (string log in context.Get(_log) ?? [])
         {
-            Add("logs/" + FileName(Path.GetFileName(log)), await File.ReadAllTextAsync(log, context.Cancellation));
+            using var reader = new StreamReader(SharedFile.OpenRead(log));
+            Add("logs/" + FileName(Path.GetFileName(log)), await reader.ReadToEndAsync(context.Cancellation));
         }
 
         return parts;

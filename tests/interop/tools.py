@@ -25,6 +25,11 @@ def libraries(package, platform):
     return _fetch(package, "lib", f"--platform={platform}")
 
 
+def dotnet_for_windows(*packages):
+    """Windows' dotnet.exe, with these packages of conda-forge for .NET 10."""
+    return _fetch(packages[-1], "dotnet/dotnet.exe", "--platform=win-64", *(f"{name}=10" for name in packages))
+
+
 def node_modules(package):
     """The NODE_PATH for an npm package, NAME@VERSION, which is installed into artifacts/tools if it is missing."""
     need("node", "npm")
@@ -37,7 +42,7 @@ def node_modules(package):
 
 
 def _fetch(package, wanted, *options):
-    folder = FOLDER / "-".join([package, *(option.partition("=")[2] for option in options)])
+    folder = FOLDER / "-".join([package, *(option.partition("=")[2] for option in options if option.startswith("--"))])
     found = folder / wanted
     if not found.exists():
         if not shutil.which("micromamba"):

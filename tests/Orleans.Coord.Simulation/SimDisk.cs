@@ -131,7 +131,7 @@ public sealed class SimDisk(ulong seed) : IDisk
     public IReadOnlyList<string> List(string directory)
     {
         Check("list", directory);
-        return [.. _names.Current.Keys.Where(path => Path.GetDirectoryName(path) == directory).Select(
+        return [.. _names.Current.Keys.Where(path => SimNames.IsIn(path, directory)).Select(
             path => Path.GetFileName(path))];
     }
 

@@ -3,12 +3,20 @@ namespace Orleans.Coord.Simulation;
 /// <summary>The names of files twice over: as programs see them, and as a power loss would leave them.</summary>
 internal sealed class SimNames
 {
+    // Like Windows, this disk takes both separators.
+    private static readonly Comparer<string> _order =
+        Comparer<string>.Create(static (one, other) => string.CompareOrdinal(Plain(one), Plain(other)));
+
     private readonly List<Change> _changes = [];
-    private SortedDictionary<string, SimInode> _durable = new(StringComparer.Ordinal);
+    private SortedDictionary<string, SimInode> _durable = new(_order);
 
     private readonly record struct Change(string? Removed, string? Added, SimInode Inode);
 
-    internal SortedDictionary<string, SimInode> Current { get; private set; } = new(StringComparer.Ordinal);
+    internal SortedDictionary<string, SimInode> Current { get; private set; } = new(_order);
+
+    /// <summary>Whether a file is directly in a directory.</summary>
+    internal static bool IsIn(string path, string directory) =>
+        Plain(Path.GetDirectoryName(path) ?? "") == Plain(directory);
 
     /// <summary>The same names and contents, on another disk.</summary>
     internal SimNames Copy()
@@ -19,7 +27,7 @@ internal sealed class SimNames
             copy.Current.Add(path, inode.Copy());
         }
 
-        copy._durable = new SortedDictionary<string, SimInode>(copy.Current, StringComparer.Ordinal);
+        copy._durable = new SortedDictionary<string, SimInode>(copy.Current, _order);
         return copy;
     }
 
@@ -54,8 +62,8 @@ internal sealed class SimNames
         }
 
         _changes.Clear();
-        Current = new SortedDictionary<string, SimInode>(_durable, StringComparer.Ordinal);
-        _durable = new SortedDictionary<string, SimInode>(Current, StringComparer.Ordinal);
+        Current = new SortedDictionary<string, SimInode>(_durable, _order);
+        _durable = new SortedDictionary<string, SimInode>(Current, _order);
     }
 
     private static void Apply(SortedDictionary<string, SimInode> names, Change change)
@@ -74,8 +82,9 @@ internal sealed class SimNames
         }
     }
 
-    private static bool IsIn(Change change, string directory) =>
-        Path.GetDirectoryName(change.Added ?? change.Removed) == directory;
+    private static bool IsIn(Change change, string directory) => IsIn(change.Added ?? change.Removed!, directory);
+
+    private static string Plain(string path) => path.Replace('\\', '/');
 
     private void Do(Change change)
     {

@@ -355,6 +355,42 @@ public sealed class RecordDiskTests
         Assert.Equal(DiskError.TakenOver, Assert.Throws<DiskException>(() => owner.Touch()).Error);
     }
 
+    [Fact]
+    public void An_owner_on_Windows_finds_the_files_of_one_on_Linux_and_leaves_it_its_own()
+    {
+        RecordDisk linux = _records.Disk();
+        linux.TryLock("", out _);
+        linux.Create("/coord/kept").Sync();
+        linux.Create("/coord/old").Sync();
+
+        RecordDisk windows = _records.Disk();
+        windows.TryLock("", out _);
+        Assert.Equal(["kept", "old"], windows.List(@"\coord").Order());
+        windows.Open(@"/coord\kept").Dispose();
+        windows.Delete(@"/coord\old");
+        windows.Create(@"/coord\new.tmp").Sync();
+        windows.Rename(@"/coord\new.tmp", @"/coord\new");
+        windows.SyncDirectory("/coord");
+
+        RecordDisk next = _records.Disk();
+        next.TryLock("", out _);
+        Assert.Equal(["kept", "new"], next.List("/coord").Order());
+    }
+
+    [Theory]
+    [InlineData(@"/coord\other", "other windows")]
+    [InlineData("/coord/linux", "linux")]
+    public void Names_that_were_stored_with_the_separator_of_Windows_count_unless_there_are_others(
+        string path, string found)
+    {
+        RecordDisk disk = _records.Disk();
+        Dictionary<string, RecordFile> files = new[] { @"/coord\windows", path }
+            .ToDictionary(name => name, name => new RecordFile(disk, name, hasSmallBlocks: true));
+        _records.Write(RecordDisk.HeadName, new HeadRecord { Epoch = 1, PackedSince = 1, Files = files }.Encode(), null);
+        disk.TryLock("", out _);
+        Assert.Equal(found.Split(' '), disk.List("/coord").Order());
+    }
+
     private DataDirectory Open(string owner, Recorder recorder)
     {
         DataDirectory directory = DataDirectory.Open("/data", _options, _records.Disk(owner));

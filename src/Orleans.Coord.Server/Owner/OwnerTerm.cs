@@ -68,6 +68,13 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
         // It begins before the loading, or the others would take a loading owner for a dead one.
         _pulse = OnOwnThread<Exception?>(() => Pulse(rereads: watched is null ? FirstRereads : 0));
 
+        if (disk.HasFiles && disk.List(Folder).Count == 0)
+        {
+            throw new StorageException(
+                $"The head record names files, but none in {Folder}, so the tree would be empty. Something else has "
+                + "written these records. Choose another ServiceId, or bring the log's records back.");
+        }
+
         // The store keeps what it has confirmed. A second snapshot would only double the log that a take-over reads.
         var storage = new ReplicaStorage(disk, Folder) { SnapshotsKept = 1 };
         settings = settings with { FeatureLevel = note.Level };

@@ -103,6 +103,18 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// <summary>The newest head that the store has confirmed to this owner; null before the first.</summary>
     internal HeadWrite? Written { get => Volatile.Read(ref field); private set => Volatile.Write(ref field, value); }
 
+    /// <summary>Whether it has any file, in whichever folder.</summary>
+    internal bool HasFiles
+    {
+        get
+        {
+            lock (Gate)
+            {
+                return _files.Count > 0;
+            }
+        }
+    }
+
     /// <summary>Guards everything in memory. Nobody holds it while asking the store.</summary>
     internal Lock Gate { get; } = new();
 
@@ -116,6 +128,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     public IDiskFile Create(string path)
     {
         CheckOwned();
+        path = Stored(path);
         lock (Gate)
         {
             var file = new RecordFile(this, path, hasSmallBlocks: IsPacked);
@@ -134,7 +147,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     {
         lock (Gate)
         {
-            return _files.TryGetValue(path, out RecordFile? file)
+            return _files.TryGetValue(Stored(path), out RecordFile? file)
                 ? file
                 : throw new DiskException(DiskError.NotFound, "open", path, "there is no such file");
         }
@@ -143,9 +156,11 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// <inheritdoc/>
     public IReadOnlyList<string> List(string directory)
     {
+        string folder = Stored(directory).TrimEnd('/') + '/';
         lock (Gate)
         {
-            return [.. _files.Keys.Where(path => Path.GetDirectoryName(path) == directory).Select(Path.GetFileName)!];
+            return [.. _files.Keys.Where(path => path.StartsWith(folder, StringComparison.Ordinal))
+                .Select(path => path[folder.Length..]).Where(static name => !name.Contains('/'))];
         }
     }
 
@@ -153,6 +168,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     public void Rename(string from, string to)
     {
         CheckOwned();
+        (from, to) = (Stored(from), Stored(to));
         lock (Gate)
         {
             if (!_files.Remove(from, out RecordFile? file))
@@ -173,7 +189,7 @@ public sealed class RecordDisk : IDisk, IDisposable
         CheckOwned();
         lock (Gate)
         {
-            Forget(path);
+            Forget(Stored(path));
         }
     }
 
@@ -424,12 +440,21 @@ public sealed class RecordDisk : IDisk, IDisposable
             _epoch = head.Epoch + 1;
             _sequence = head.Sequence;
             _head = record;
-            _files = new Dictionary<string, RecordFile>(head.Files);
+            _files = FilesOf(head);
             _pool = new BlockPool(head, Packs);
         }
 
         return head;
     }
+
+    // Silos on Windows and on Linux share one log, so a name must not depend on the silo that has made it.
+    private static string Stored(string path) => path.Replace('\\', '/');
+
+    // Releases up to 0.5.0 stored Windows' separator. If a silo on Linux has files here too, those have the log.
+    private static Dictionary<string, RecordFile> FilesOf(HeadRecord head) =>
+        head.Files.Keys.All(static path => path.Contains('\\'))
+            ? head.Files.ToDictionary(static file => Stored(file.Key), static file => file.Value)
+            : new(head.Files);
 
     private byte[] Claim()
     {

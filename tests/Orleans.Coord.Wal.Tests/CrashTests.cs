@@ -34,8 +34,6 @@ public sealed class CrashTests
                 world.Recover();
                 for (int life = 0; life < 5; life++)
                 {
-                    // The format changes in one of the lives, or in none.
-                    world.Records.Packs = life >= (int)(seed % 6);
                     world.RunUntilCrash(60);
                     world.Recover();
                 }

@@ -3,7 +3,7 @@ namespace Orleans.Coord.Wal.Tests;
 /// <summary>The second format of a disk in records: they are written over, and the head moves on.</summary>
 public sealed class PackedDiskTests
 {
-    private readonly MemoryRecords _records = new(1) { Packs = true };
+    private readonly MemoryRecords _records = new(1);
 
     [Fact]
     public void Many_owners_write_over_the_same_records_and_delete_none()
@@ -34,25 +34,6 @@ public sealed class PackedDiskTests
         Assert.Equal(DiskError.TakenOver, Assert.Throws<DiskException>(() => Put(deposed, "/h", 4)).Error);
         using RecordDisk last = Claim();
         Assert.True(Holds(last, "/f", 2) && Holds(last, "/g", 3));
-    }
-
-    [Fact]
-    public void A_deposed_owner_of_the_first_format_deletes_nothing_that_is_in_use()
-    {
-        _records.Packs = false;
-        using RecordDisk old = Claim();
-        Put(old, "/f", 1);
-        Put(old, "/f", 2);
-        _records.Packs = true;
-        using RecordDisk next = Claim();
-        Put(next, "/g", 3);
-        while (old.DeleteSome())
-        {
-        }
-
-        using RecordDisk last = Claim();
-        Assert.True(Holds(last, "/f", 2) && Holds(last, "/g", 3));
-        _records.AssertNothingIsLeftBehind(last);
     }
 
     [Fact]

@@ -57,7 +57,7 @@ public sealed class RecordDiskTests
         IDiskFile file = disk.Create("/" + (isLog ? FileNames.Segment(1) : "f"));
         file.Write(0, Enumerable.Repeat((byte)7, 20 * disk.BlockBytes).ToArray());
         file.Sync();
-        Assert.Equal(20, _records.Blocks.Count);
+        Assert.Equal(40, _records.Blocks.Count);
         Assert.InRange(_records.MostAtOnce, least, most);
     }
 
@@ -196,30 +196,6 @@ public sealed class RecordDiskTests
         }
     }
 
-    [Theory]
-    [InlineData(100, 1)]
-    [InlineData(5000, 8)]
-    public void Blocks_are_deleted_as_fast_as_they_are_written_once_many_are_left(int blocks, int atOnce)
-    {
-        using RecordDisk disk = _records.Disk();
-        disk.TryLock("/", out _);
-        // Two files grow in turn, so that few blocks of one have consecutive numbers.
-        IDiskFile[] files = [disk.Create("/a"), disk.Create("/b")];
-        byte[] bytes = new byte[5 * disk.BlockBytes];
-        Array.Fill(bytes, (byte)1);
-        for (int i = 0; i < blocks / 5; i++)
-        {
-            files[i % 2].Write((long)i / 2 * bytes.Length, bytes);
-            files[i % 2].Sync();
-        }
-
-        disk.Delete("/a");
-        disk.Delete("/b");
-        disk.SyncDirectory("/");
-        _records.AssertNothingIsLeftBehind(disk);
-        Assert.Equal(atOnce, _records.MostDeletedAtOnce);
-    }
-
     [Fact]
     public async Task A_process_that_ends_does_not_wait_for_a_store_that_is_away()
     {
@@ -262,13 +238,12 @@ public sealed class RecordDiskTests
             file.Sync();
         }
 
-        byte[] whole = _records.Read(RecordDisk.HeadName)!.Value.Bytes[..^sizeof(uint)].ToArray();
+        byte[] whole = PackedRecord.Unpack(_records.Read(RecordDisk.HeadName)!.Value.Bytes.Span)!.Value.Content;
         var random = new SplitMix64(13);
         int refused = 0;
         for (int round = 0; round < Rounds; round++)
         {
-            byte[] damaged = Corpus.Damage(random, whole);
-            byte[] record = [.. damaged, .. BitConverter.GetBytes(Crc32C.Compute(0, damaged))];
+            byte[] record = PackedRecord.Pack(1, Corpus.Damage(random, whole));
             if (Record.Exception(() => HeadRecord.Decode(record, disk)) is { } refusal)
             {
                 Assert.Contains(RecordDisk.HeadName, Assert.IsType<DiskException>(refusal).Message);
@@ -327,7 +302,7 @@ public sealed class RecordDiskTests
     {
         RecordDisk disk = _records.Disk();
         disk.TryLock("", out _);
-        _records.Write(new BlockId(1, 0).Name, new byte[disk.BlockBytes], null);
+        _records.Write(new BlockId(1, 0).Name, PackedRecord.Pack(1, new byte[disk.BlockBytes / 2]), null);
         byte[] content = [.. Enumerable.Repeat((byte)7, disk.BlockBytes)];
         IDiskFile file = disk.Create("/f");
         file.Write(0, content);

@@ -5,7 +5,7 @@ namespace Orleans.Coord.Replication;
 
 /// <summary>
 /// The kind of an envelope between members; its first byte. The second byte is the highest feature level that the
-/// sender knows. Its highest bit says whether the sender knows pieces. A member ignores kinds that it does not know.
+/// sender knows. A member ignores kinds that it does not know.
 /// So a new kind is sent only once the group's level includes it, unless its loss does no harm.
 /// </summary>
 /// <remarks>Older versions send the kinds 10 and 13 to 16, so these numbers must not be used again.</remarks>
@@ -75,9 +75,8 @@ internal sealed class Envelope(byte level)
     /// <summary>Bytes of kind and level.</summary>
     public const int HeaderBytes = 2;
 
-    // This bit is next to the level in an envelope's second byte. 0.4.0 sends large envelopes in pieces only to a
-    // member that sets it.
-    private const byte KnowsPiecesBit = 0x80;
+    // Members of 0.5.0 set the highest bit of the second byte. It is no part of the level.
+    private const byte LevelBits = 0x7F;
 
     private const int KeptBytes = 8 << 20;
 
@@ -92,11 +91,8 @@ internal sealed class Envelope(byte level)
     /// <summary>Where its body is appended.</summary>
     public IBufferWriter<byte> Body => _buffer;
 
-    /// <summary>The second byte of the envelopes of a member with these options.</summary>
-    public static byte LevelOf(ReplicaOptions options) => (byte)(options.FeatureLevel | KnowsPiecesBit);
-
     /// <summary>The feature level in a second byte.</summary>
-    public static byte FeatureLevel(byte level) => (byte)(level & ~KnowsPiecesBit);
+    public static byte FeatureLevel(byte level) => (byte)(level & LevelBits);
 
     /// <summary>Reads an envelope's head. Returns false if the bytes are not one.</summary>
     public static bool TryRead(

@@ -30,7 +30,7 @@ internal sealed class PeerLinks
         _raft = raft;
         _clock = clock;
         _transport = transport;
-        _envelope = new Envelope(Envelope.LevelOf(options));
+        _envelope = new Envelope(options.FeatureLevel);
         _lanes = transport is null ? null : new PeerLanes(transport, _envelope.Level, () => (int)tickets.Next());
     }
 

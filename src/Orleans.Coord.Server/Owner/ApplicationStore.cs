@@ -2,7 +2,6 @@ using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Owner;
-using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 using Orleans.Storage;
 
@@ -69,14 +68,7 @@ internal sealed class ApplicationStore(
     public Task<bool> MayFoundAsync() => (_door ??= new(_records)).TryPassAsync();
 
     /// <summary>The disk for one claim.</summary>
-    public RecordDisk NewDisk(OwnerNote note) => new(_records, note.ToString(), Note)
-    {
-        Packs = note.Level >= FeatureLevels.SmallRecords,
-
-        // The head lists the first format's records that wait to be deleted, so there must be few.
-        ManyToDelete = 256,
-        LongestPauseMs = 250,
-    };
+    public RecordDisk NewDisk(OwnerNote note) => new(_records, note.ToString(), Note) { LongestPauseMs = 250 };
 
     /// <summary>Notes how a call has ended: null for an answer, else the outage or the refusal.</summary>
     public void Note(Exception? error)

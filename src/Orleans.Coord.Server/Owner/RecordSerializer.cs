@@ -3,7 +3,6 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 using Orleans.Coord.Grains.Owner;
-using Orleans.Coord.Wal;
 using Orleans.Storage;
 
 namespace Orleans.Coord.Server.Owner;
@@ -23,9 +22,8 @@ internal sealed class RecordSerializer(IGrainStorageSerializer others) : IGrainS
         .AddSingleton(new Provider(provider))
         .AddTransient(typeof(IPostConfigureOptions<>), typeof(Setup<>));
 
-    // Silos of an older release read the first format, and they use the provider's serializer.
     public BinaryData Serialize<T>(T? input) =>
-        _isOrleans && input is RecordState record && PackedRecord.Is(record.Bytes)
+        _isOrleans && input is RecordState record
             ? new(JsonSerializer.SerializeToUtf8Bytes(record))
             : others.Serialize(input);
 

@@ -26,11 +26,10 @@ internal sealed class BlockPool
 
     /// <summary>Takes over what the former owner has left.</summary>
     /// <param name="head">That owner's last head.</param>
-    /// <param name="packs">Whether to change to the second format, if the head does not have it yet.</param>
-    public BlockPool(HeadRecord head, bool packs)
+    public BlockPool(HeadRecord head)
     {
         _epoch = head.Epoch + 1;
-        PackedSince = head.PackedSince > 0 ? head.PackedSince : packs ? _epoch : 0;
+        PackedSince = head.PackedSince > 0 ? head.PackedSince : _epoch;
 
         // It may have written blocks without ever naming them.
         HashSet<BlockId> named = [.. head.Files.Values.SelectMany(static file => file.Blocks)];
@@ -45,7 +44,7 @@ internal sealed class BlockPool
     public long FirstInDoubt => _inDoubt.Count > 0 ? _inDoubt.Min : _next;
 
     /// <summary>The end of the new names that the next head should reserve.</summary>
-    public long WantedEnd => _next + (PackedSince > 0 ? 32 : 256);
+    public long WantedEnd => _next + 32;
 
     /// <summary>What the next head lists as unused.</summary>
     public IEnumerable<BlockId> Unused => _unused;
@@ -60,7 +59,7 @@ internal sealed class BlockPool
     /// Whether a record has the second format, and may be written over. Those of the first are deleted, because a
     /// deposed owner of that format may still delete them, whatever they hold by then.
     /// </summary>
-    public bool IsPacked(BlockId id) => PackedSince > 0 && id.Epoch >= PackedSince;
+    public bool IsPacked(BlockId id) => id.Epoch >= PackedSince;
 
     /// <summary>A head that reserves new names up to here is in the store.</summary>
     public void Reserved(long end) => _reservedEnd = end;

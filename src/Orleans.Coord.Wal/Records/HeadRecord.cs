@@ -97,17 +97,7 @@ internal sealed class HeadRecord
     {
         using var stream = new MemoryStream();
         using var writer = new BinaryWriter(stream, Encoding.UTF8);
-        bool isPacked = PackedSince > 0;
-        if (isPacked)
-        {
-            writer.Write(PackedSince);
-        }
-        else
-        {
-            writer.Write(Magic);
-            writer.Write(Version);
-        }
-
+        writer.Write(PackedSince);
         writer.Write(Epoch);
         writer.Write(Sequence);
         writer.Write(Owner);
@@ -123,13 +113,10 @@ internal sealed class HeadRecord
         foreach ((string path, RecordFile file) in Files)
         {
             writer.Write(path);
-            file.Encode(writer, isPacked);
+            file.Encode(writer);
         }
 
-        ReadOnlySpan<byte> content = stream.GetBuffer().AsSpan(0, (int)stream.Length);
-        return isPacked
-            ? PackedRecord.Pack(Epoch, content)
-            : [.. content, .. BitConverter.GetBytes(Crc32C.Compute(0, content))];
+        return PackedRecord.Pack(Epoch, stream.GetBuffer().AsSpan(0, (int)stream.Length));
     }
 
     /// <summary>Reads a head record to learn who owns the disk. Its files cannot be used.</summary>

@@ -43,7 +43,7 @@ internal static class MovingHead
     public static StoredRecord Write(IRecordStore store, byte[] bytes, StoredRecord? last)
     {
         string name = last?.MovedTo ?? RecordDisk.HeadName;
-        if (last is not { } worn || !IsWorn(worn.Etag) || !PackedRecord.Is(bytes))
+        if (last is not { } worn || !IsWorn(worn.Etag))
         {
             return new(bytes, store.Write(name, bytes, last?.Etag)) { MovedTo = last?.MovedTo };
         }

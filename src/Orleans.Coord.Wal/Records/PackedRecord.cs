@@ -19,9 +19,6 @@ internal static class PackedRecord
     // A head of the first format begins with the same letters and a 1. So an older release knows this for a newer one.
     private static ReadOnlySpan<byte> Mark => "ORDH\u0002\0\0\0"u8;
 
-    /// <summary>Whether a record begins as those of this format do.</summary>
-    public static bool Is(ReadOnlySpan<byte> record) => record.StartsWith(Mark);
-
     public static byte[] Pack(long epoch, ReadOnlySpan<byte> content)
     {
         Span<byte> record = new byte[ContentAt + BrotliEncoder.GetMaxCompressedLength(content.Length) + sizeof(uint)];
@@ -38,7 +35,7 @@ internal static class PackedRecord
     public static (long Epoch, byte[] Content)? Unpack(ReadOnlySpan<byte> record)
     {
         int end = record.Length - sizeof(uint);
-        if (end < ContentAt || !Is(record)
+        if (end < ContentAt || !record.StartsWith(Mark)
             || BinaryPrimitives.ReadUInt32LittleEndian(record[end..]) != Crc32C.Compute(0, record[..end])
             || BinaryPrimitives.ReadInt32LittleEndian(record[LengthAt..]) is not (>= 0 and <= MostBytes and int length))
         {

@@ -6,6 +6,10 @@ namespace Orleans.Coord.Wal;
 /// earlier owner can succeed. Blocks are written before the head names them, and not changed until it has stopped
 /// naming them. While the store does not answer, callers wait, as with a slow disk.
 /// </summary>
+/// <remarks>
+/// It writes only the second format (<see cref="PackedRecord"/>). Nothing is copied: files of the first format stay
+/// until the log has outgrown them, and their records are then deleted.
+/// </remarks>
 public sealed class RecordDisk : IDisk, IDisposable
 {
     internal const string HeadName = "head";
@@ -21,6 +25,9 @@ public sealed class RecordDisk : IDisk, IDisposable
     // No client waits for a snapshot, but all wait for the log, which shares the database with it.
     private const int OtherBlocksAtOnce = 4;
 
+    // Up to this backlog, records of the first format are deleted one by one, so that the log is not delayed.
+    private const int ManyToDelete = 256;
+
     private readonly IRecordStore _store;
     private readonly Action<Exception?> _availability;
     private readonly BlockCache _cache = new();
@@ -31,7 +38,7 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     // Blocks that files have given up, and that the head in the store may still name.
     private readonly List<BlockId> _replaced = [];
-    private BlockPool _pool = new(new(), packs: false);
+    private BlockPool _pool = new(new());
     private Dictionary<string, RecordFile> _files = [];
     private string _owner;
     private Timer? _cleaner;
@@ -66,17 +73,7 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// <summary>Whether the store answered the last request.</summary>
     public bool IsAnswering { get; private set; } = true;
 
-    /// <summary>
-    /// Whether the claim changes the head to the second format, which older releases cannot read. Its records are
-    /// compressed, smaller, and never deleted. Nothing is copied: files of the first format stay until the log has
-    /// outgrown them.
-    /// </summary>
-    internal bool Packs { get; init; }
-
-    /// <summary>Whether it has the second format.</summary>
-    internal bool IsPacked => _pool.PackedSince > 0;
-
-    /// <summary>Size of a block in the first format.</summary>
+    /// <summary>Size of a block in a file of the first format. The blocks of newer files have half of it.</summary>
     internal int BlockBytes { get; init; } = 64 << 10;
 
     /// <summary>
@@ -90,9 +87,6 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     /// <summary>The longest such wait.</summary>
     internal int LongestPauseMs { get; init; } = 1000;
-
-    /// <summary>Up to this backlog, blocks are deleted one by one, so that the log is not delayed.</summary>
-    internal int ManyToDelete { get; init; } = 4096;
 
     /// <summary>Whether <see cref="DeleteSome"/> runs in the background. Tests call it themselves.</summary>
     internal bool DeletesByItself { get; init; } = true;
@@ -131,7 +125,7 @@ public sealed class RecordDisk : IDisk, IDisposable
         path = Stored(path);
         lock (Gate)
         {
-            var file = new RecordFile(this, path, hasSmallBlocks: IsPacked);
+            var file = new RecordFile(this, path, hasSmallBlocks: true);
             if (!_files.TryAdd(path, file))
             {
                 throw new DiskException(DiskError.Io, "create", path, "it exists already");
@@ -441,7 +435,7 @@ public sealed class RecordDisk : IDisk, IDisposable
             _sequence = head.Sequence;
             _head = record;
             _files = FilesOf(head);
-            _pool = new BlockPool(head, Packs);
+            _pool = new BlockPool(head);
         }
 
         return head;
@@ -468,7 +462,7 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     private SealedBlock[] WriteBlocks((long Block, byte[] Content)[] blocks)
     {
-        byte[][] records = [.. blocks.Select(one => IsPacked ? PackedRecord.Pack(_epoch, one.Content) : one.Content)];
+        byte[][] records = [.. blocks.Select(one => PackedRecord.Pack(_epoch, one.Content))];
         int attempts = 0;
         SealedBlock[] written = Ask(() =>
         {

@@ -93,7 +93,7 @@ internal sealed class RecordFile(RecordDisk disk, string path, bool hasSmallBloc
     /// <summary>Takes the file's newest bytes out of the head, where each later sync would write them again.</summary>
     public void ReleaseWriters()
     {
-        if (disk.IsPacked && _synced.Count > 0)
+        if (_synced.Count > 0)
         {
             _mustSeal = true;
             Sync();
@@ -198,13 +198,9 @@ internal sealed class RecordFile(RecordDisk disk, string path, bool hasSmallBloc
     /// <summary>All its blocks that are records.</summary>
     internal IEnumerable<BlockId> Blocks => _sealed.Values;
 
-    internal void Encode(BinaryWriter writer, bool isPacked)
+    internal void Encode(BinaryWriter writer)
     {
-        if (isPacked)
-        {
-            writer.Write(hasSmallBlocks);
-        }
-
+        writer.Write(hasSmallBlocks);
         writer.Write(_length);
         writer.Write(_encodedBlocks ??= EncodeBlocks());
         writer.Write(_synced.Count);
@@ -356,8 +352,7 @@ internal sealed class RecordFile(RecordDisk disk, string path, bool hasSmallBloc
     private void Remember(long offset, ReadOnlySpan<byte> bytes)
     {
         _patchBytes += bytes.Length;
-        bool mayPatch = !disk.IsPacked || (IsLog && _synced.Count < MostPatches);
-        if (!_mustSeal && mayPatch && _patchBytes <= disk.MaxPatchBytes)
+        if (!_mustSeal && IsLog && _synced.Count < MostPatches && _patchBytes <= disk.MaxPatchBytes)
         {
             _unsynced.Add(new Patch(offset, bytes.ToArray()));
             return;

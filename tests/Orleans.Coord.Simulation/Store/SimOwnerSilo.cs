@@ -149,7 +149,6 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         _note = _ownership.Claim;
         _disk = new RecordDisk(new SimStoreLink(world, this), _note.ToString())
         {
-            Packs = _note.Level == 2,
             BlockBytes = 2 << 10,
             MaxPatchBytes = 1 << 10,
             DeletesByItself = false,

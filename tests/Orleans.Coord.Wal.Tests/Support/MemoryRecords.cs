@@ -17,9 +17,6 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
     /// <summary>About one call in this many is not answered; 0 for none.</summary>
     internal int FailEvery { get; set; }
 
-    /// <summary>Whether the next owners use the second format.</summary>
-    internal bool Packs { get; set; }
-
     /// <summary>The last etag. All records count on from it.</summary>
     internal int Changes { get; set; }
 
@@ -41,10 +38,9 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
     }
 
     /// <summary>Another owner's view of the records; small blocks, so that little data has many.</summary>
-    internal RecordDisk Disk(string owner = "a test") => new(this, owner)
+    internal RecordDisk Disk(string owner = "a test", int blockBytes = 4 << 10) => new(this, owner)
     {
-        Packs = Packs,
-        BlockBytes = 4 << 10,
+        BlockBytes = blockBytes,
         MaxPatchBytes = 2 << 10,
         DeletesByItself = false,
         FirstPauseMs = 0,
@@ -119,7 +115,7 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
         string[] used = [.. head.Files.Values.SelectMany(file => file.Blocks).Select(id => id.Name)];
         string[] unused = [.. head.Garbage.SelectMany(run => run.Blocks).Select(id => id.Name)];
         Assert.Empty(used.Intersect(unused));
-        Assert.Equal(used.Order(), Blocks.Except(head.PackedSince > 0 ? unused : []).Order());
+        Assert.Equal(used.Order(), Blocks.Except(unused).Order());
     }
 
     private void Change(Action change)

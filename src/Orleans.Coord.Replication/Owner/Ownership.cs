@@ -73,6 +73,10 @@ internal sealed class Ownership(OwnerNote own)
     // The silos of the owner's own cluster go first.
     private const int StrangerMs = 10_000;
 
+    // Another cluster cannot be asked whether its owner lives, and it never gets the log back. So a stall of its store
+    // or its network must not cost it the log.
+    private const int SilentStrangerMs = 60_000;
+
     // A silo that keeps failing as the owner waits longer each time, unless it has lasted for a while.
     private const int MostDoublings = 4;
     private const int ForgivenAfterMs = 30_000;
@@ -221,7 +225,7 @@ internal sealed class Ownership(OwnerNote own)
     private int PatienceFor(OwnerNote? owner, bool isYoungest) => owner switch
     {
         null => 0,
-        _ when owner.Cluster != own.Cluster => StrangerMs,
+        _ when owner.Cluster != own.Cluster => owner.IsReleased ? StrangerMs : SilentStrangerMs,
 
         // A deployment stops the youngest silo last, so the log moves only once or twice.
         { IsReleased: true } => isYoungest ? 0 : TurnMs,

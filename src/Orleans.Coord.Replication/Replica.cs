@@ -438,8 +438,10 @@ public sealed class Replica
     public void Persisted(long token)
     {
         _hungDisks.Persisted(token);
-        _proof?.Persisted(token);
-        Raft.Persisted(token);
+        if (_proof?.Persisted(token) != false)
+        {
+            Raft.Persisted(token);
+        }
     }
 
     /// <summary>

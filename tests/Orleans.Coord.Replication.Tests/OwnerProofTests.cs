@@ -88,6 +88,43 @@ public sealed class OwnerProofTests
         Assert.NotNull(holder.Closed);
     }
 
+    [Theory]
+    [InlineData(OpCode.Create)]
+    [InlineData(OpCode.Ping)]
+    public void An_answer_that_a_pause_has_delayed_waits_for_another_write(OpCode op)
+    {
+        TestClient holder = _owner.Join(30_000);
+        _owner.AutoSync = false;
+        _ = op == OpCode.Ping ? holder.Add(op, xid: WireFrames.PingXid) : holder.AddCreate("/a");
+        holder.Send();
+        SyncAfter(15_000);
+        Assert.False(holder.HasFrame);
+
+        SyncAfter(10);
+        Assert.True(holder.HasFrame);
+        Assert.Null(holder.Closed);
+    }
+
+    [Fact]
+    public void A_store_that_is_too_slow_for_one_session_does_not_hold_up_the_others()
+    {
+        (TestClient hasty, TestClient patient) = (_owner.Join(4000), _owner.Join(30_000));
+        _owner.AutoSync = false;
+        patient.AddCreate("/a");
+        patient.Send();
+        SyncAfter(1500);
+        SyncAfter(1500);
+        Assert.True(patient.HasFrame);
+        Assert.Contains("has not reached the store", hasty.Closed);
+    }
+
+    private void SyncAfter(int ms)
+    {
+        long token = _owner.Store.Sync();
+        _owner.NowMs += ms;
+        _owner.RawTurn(replica => replica.Persisted(token));
+    }
+
     private void ReadFor(TestClient client, int ms)
     {
         for (int passed = 0; passed < ms && client.Closed is null; passed += 250)

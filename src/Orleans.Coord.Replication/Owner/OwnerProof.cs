@@ -21,24 +21,42 @@ internal sealed class OwnerProof(
     // The oldest write that is under way, of those that are timed.
     private (long Token, long BeganMs)? _writing;
     private long _provenMs = clock.Now.MonotonicMs;
+    private long? _heldSinceMs;
     private long _checkedMs = clock.Now.MonotonicMs;
 
     /// <summary>When <see cref="Tick"/> has something to do, on the monotonic clock.</summary>
     public long DueMs => table.Count == 0 ? long.MaxValue : Math.Max(_provenMs + _everyMs, _checkedMs + (_everyMs / 4));
 
-    /// <summary>Whether the last proof is too old to answer a session's reads.</summary>
+    /// <summary>Whether the last proof is too old to answer a session.</summary>
     public bool IsLateFor(ClientSession session) => IsOlderThan(options.TimeoutOf(session.Request) / 3);
 
     /// <summary>The log was given a write.</summary>
     public void Issued(long token) => _writing ??= (token, clock.Now.MonotonicMs);
 
-    /// <summary>All writes up to this one are in the store.</summary>
-    public void Persisted(long token)
+    /// <summary>
+    /// All writes up to this one are in the store. Returns false if Raft must not learn that yet, because the answers
+    /// to these writes and pings would renew a client's trust too late. The next write then reports them too.
+    /// </summary>
+    public bool Persisted(long token)
     {
         if (_writing is { } write && write.Token <= token)
         {
             (_provenMs, _writing) = (write.BeganMs, null);
         }
+
+        ClientSession[] late = IsOlderThan(options.MinSessionTimeoutMs / 3)
+            ? [.. table.Live.Concat(table.Attaching.Values).Where(IsLateFor)]
+            : [];
+        if (late.Length > 0 && _provenMs < (_heldSinceMs ??= clock.Now.MonotonicMs))
+        {
+            Prove();
+            return false;
+        }
+
+        // If the second write was too slow as well, only the sessions with short time-outs suffer from it.
+        Array.ForEach(late, Close);
+        _heldSinceMs = null;
+        return true;
     }
 
     /// <summary>Time has passed. A pause of this process counts too, because the next owner's clock ran on.</summary>
@@ -51,12 +69,14 @@ internal sealed class OwnerProof(
         }
 
         _checkedMs = nowMs;
-        raftWork.IsPending |= _writing is null && raft.ConfirmLeadership(tickets.Next());
-        foreach (ClientSession session in table.Live.Where(IsInDanger).ToArray())
-        {
-            table.Close(session, "this silo has not reached the store for too long, so another may own the log by now");
-        }
+        Prove();
+        Array.ForEach([.. table.Live.Where(IsInDanger)], Close);
     }
+
+    private void Prove() => raftWork.IsPending |= _writing is null && raft.ConfirmLeadership(tickets.Next());
+
+    private void Close(ClientSession session) =>
+        table.Close(session, "this silo has not reached the store for too long, so another may own the log by now");
 
     private bool IsInDanger(ClientSession session) => IsOlderThan(options.TimeoutOf(session.Request) * 2L / 3);
 

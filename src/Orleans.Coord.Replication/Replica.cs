@@ -288,14 +288,15 @@ public sealed class Replica
     /// Returns what <see cref="ReadTree"/> has read, if the host runs that on another thread. Called once the log is
     /// read. Null to read it here.
     /// </param>
+    /// <param name="replayed">The log's end, if the host has applied the whole log to that tree.</param>
     /// <exception cref="StorageException">A snapshot or the log cannot be read.</exception>
     /// <exception cref="FeatureLevelException">The group is at a level that this member does not know.</exception>
     public static Replica Open(
         ReplicaOptions options, ILogStore log, ISnapshotStore snapshots, IPeerTransport? peers, SplitMix64 random,
-        TurnTime now, Func<CoordStateMachine?>? tree = null)
+        TurnTime now, Func<CoordStateMachine?>? tree = null, SnapshotMetadata? replayed = null)
     {
         Invariant.Check(options.Voters.Count == 0 || options.Voters.Contains(options.Id));
-        SnapshotMetadata? latest = snapshots.Latest;
+        SnapshotMetadata? latest = replayed ?? snapshots.Latest;
         var start = new RaftStart
         {
             Id = options.Id,
@@ -303,7 +304,7 @@ public sealed class Replica
             HardState = log.HardState,
             Snapshot = latest
                 ?? new SnapshotMetadata(default, default, QuorumConfig.Create([.. options.Voters]).Encode()),
-            FirstIndex = log.FirstIndex,
+            FirstIndex = replayed?.Index.Next ?? log.FirstIndex,
             LastIndex = log.LastIndex,
             NoConfigurationAfter = log.NoConfigurationAfter,
             ReadEntries = log.Read,

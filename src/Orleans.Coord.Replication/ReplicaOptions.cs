@@ -131,6 +131,9 @@ public sealed record ReplicaOptions
     /// </summary>
     public long LowDiskLogBytes { get; init; } = 16 << 20;
 
+    /// <summary>The zxids that the log has skipped. A session whose client has seen one of them is over.</summary>
+    public IReadOnlyList<ZxidGap> Gaps { get; init; } = [];
+
     /// <summary>
     /// Whether the log's framing and padding count towards <see cref="SnapshotLogBytes"/>. In a store of records they
     /// must, because a start reads all of them over a network.

@@ -308,6 +308,15 @@ public sealed partial class CoordStateMachine
     }
 
     /// <summary>
+    /// Skips zxids that no entry has. The history begins again, because a client may have seen lost writes with them.
+    /// </summary>
+    public void Leap(long zxid)
+    {
+        Advance(zxid);
+        LimitHistory(ChangeLimits.Default);
+    }
+
+    /// <summary>
     /// Estimates the work of a write, as a number of changed znodes, for the code that orders writes. Many bytes and
     /// watch events for sessions of this member count too.
     /// </summary>

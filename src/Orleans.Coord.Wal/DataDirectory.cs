@@ -1,5 +1,7 @@
 using Orleans.Coord.Consensus;
+using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Wal;
 
@@ -9,9 +11,12 @@ namespace Orleans.Coord.Wal;
 /// </summary>
 public sealed class DataDirectory : IDisposable
 {
+    private const int SliceZnodes = 1000;
+
     private readonly IDisposable _lock;
     private readonly AppendQueue _queue = new();
     private readonly LogMap _map;
+    private readonly LogStore _log;
     private readonly LogWriter _writer;
     private readonly SegmentFactory _factory;
     private readonly SnapshotStore _snapshots;
@@ -41,10 +46,15 @@ public sealed class DataDirectory : IDisposable
             // The start writes small files, and an unfinished snapshot may have taken the last byte.
         }
 
-        LogRecovery recovery = new(path, manifest, disk, options.AcceptTailLoss) { Faults = options.Faults };
+        _snapshots.Load();
+        Recovered = options.IsOwned ? new(_snapshots.Latest?.Index ?? default) : null;
+        LogRecovery recovery = new(path, manifest, disk, options.AcceptTailLoss)
+        {
+            Faults = options.Faults,
+            Entries = Recovered,
+        };
         try
         {
-            _snapshots.Load();
             recovery.Run();
             bool restart = DirectoryRecovery.Reconcile(path, recovery, _snapshots);
             manifest = manifest with { Generation = manifest.Generation + 1, NewestSegment = recovery.NewestNumber };
@@ -74,12 +84,12 @@ public sealed class DataDirectory : IDisposable
         Generation = manifest.Generation;
         Notes = recovery.Notes;
         _map = recovery.Map;
-        Log = new LogStore(_queue, _map, _writer, _factory, _snapshots, WakeBackground)
+        _log = new LogStore(_queue, _map, _writer, _factory, _snapshots, WakeBackground)
         {
             Faults = options.Faults,
             NoConfigurationAfter = recovery.NoConfigurationAfter,
             // Otherwise owners that change often would each add to the log, and none would take a snapshot.
-            RecoveredBytes = disk is RecordDisk ? LogBytesAfter(_snapshots.Latest?.Index ?? default) : 0,
+            RecoveredBytes = Recovered?.Bytes ?? 0,
         };
         _threads = options.OwnThreads ? new(this, _queue, _backgroundWork, options.ParksThreads) : null;
     }
@@ -88,7 +98,7 @@ public sealed class DataDirectory : IDisposable
     public string Path { get; }
 
     /// <summary>The durable log and hard state.</summary>
-    public ILogStore Log { get; }
+    public ILogStore Log => _log;
 
     /// <summary>The durable snapshots.</summary>
     public ISnapshotStore Snapshots => _snapshots;
@@ -184,7 +194,7 @@ public sealed class DataDirectory : IDisposable
     /// For a directory without its own threads: does one step of the writer and one of the background work. Returns
     /// false if there was nothing to do. Completions are delivered from here.
     /// </summary>
-    public bool RunOnce() => RunWriterOnce() == WriterStep.Wrote | RunBackgroundOnce();
+    public bool RunOnce() => RunOnceFor(Observer);
 
     /// <summary>
     /// For a directory without its own threads: checks the free space, which the threads do once a second.
@@ -225,6 +235,9 @@ public sealed class DataDirectory : IDisposable
         _lock.Dispose();
     }
 
+    /// <summary>The entries after the snapshot; null unless <see cref="WalOptions.IsOwned"/> is set.</summary>
+    internal RecoveredEntries? Recovered { get; }
+
     /// <inheritdoc cref="SnapshotStore.IsChecking"/>
     internal bool IsChecking => _snapshots.IsChecking;
 
@@ -233,6 +246,39 @@ public sealed class DataDirectory : IDisposable
 
     /// <inheritdoc cref="FileWatch.IsRepairing"/>
     internal bool IsRepairing => _watch?.IsRepairing == true;
+
+    /// <summary>
+    /// Writes a tree as a snapshot from beyond the end of the log, and restarts the log after it. It comes before
+    /// <see cref="Start"/>. After a crash, the directory has either its old data or the new.
+    /// </summary>
+    /// <exception cref="StorageException">It cannot be written.</exception>
+    internal void Install(CoordStateMachine tree, SnapshotMetadata metadata)
+    {
+        RunUnstarted();
+        ISnapshotWriter writer = _snapshots.Create(metadata);
+        TreeSnapshot snapshot = tree.BeginSnapshot();
+        var chunk = new JuteWriter();
+        for (bool more = true; more; RunUnstarted())
+        {
+            chunk.Clear();
+            more = snapshot.NextSlice(chunk, SliceZnodes, out ReadOnlyMemory<byte> rest);
+            writer.Write(chunk.Written, rest);
+        }
+
+        writer.Commit();
+        RunUnstarted();
+        Invariant.Check(_snapshots.Latest?.Index >= metadata.Index);
+        _log.RecoveredBytes = 0;
+        RestartLog(metadata);
+    }
+
+    /// <summary>Lets the log go on after a higher index. It comes before <see cref="Start"/>.</summary>
+    /// <exception cref="StorageException">The log cannot be written.</exception>
+    internal void RestartLog(SnapshotMetadata after)
+    {
+        _log.Reset(after.Index, after.Term, _log.LastToken + 1);
+        RunUnstarted();
+    }
 
     internal WriterStep RunWriterOnce() => _writer.WriteOnce(Observer);
 
@@ -255,7 +301,26 @@ public sealed class DataDirectory : IDisposable
         }
     }
 
-    internal bool RunBackgroundOnce()
+    internal bool RunBackgroundOnce() => RunBackgroundOnce(Observer);
+
+    private bool RunOnceFor(ILogStoreObserver observer) =>
+        _writer.WriteOnce(observer) == WriterStep.Wrote | RunBackgroundOnce(observer);
+
+    private void RunUnstarted()
+    {
+        Invariant.Check(_observer is null);
+        UnstartedObserver observer = new();
+        while (observer.Error is null && RunOnceFor(observer))
+        {
+        }
+
+        if (observer.Error is { } error)
+        {
+            throw error;
+        }
+    }
+
+    private bool RunBackgroundOnce(ILogStoreObserver observer)
     {
         if (_writer.HasFailed)
         {
@@ -264,11 +329,11 @@ public sealed class DataDirectory : IDisposable
 
         try
         {
-            return _snapshots.RunOnce(Observer) | _factory.RunOnce() || _old.RunOnce();
+            return _snapshots.RunOnce(observer) | _factory.RunOnce() || _old.RunOnce();
         }
         catch (DiskException e)
         {
-            _writer.Fail(e, Observer);
+            _writer.Fail(e, observer);
             return false;
         }
     }

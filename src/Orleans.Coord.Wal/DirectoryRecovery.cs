@@ -59,7 +59,10 @@ internal static class DirectoryRecovery
         SnapshotMetadata? latest = snapshots.Latest;
         LogIndex covered = latest?.Index ?? default;
         LogIndex first = log.Map.FirstIndex;
-        if (first > covered.Next)
+        bool isWhole = log.Entries is { } entries && log.Map.LastIndex >= covered
+            ? entries.Reach(log.Map.LastIndex)
+            : first <= covered.Next;
+        if (!isWhole)
         {
             throw Uncovered(directory, log, snapshots, first - 1);
         }
@@ -81,11 +84,11 @@ internal static class DirectoryRecovery
     /// <summary>Writes what is queued before there is an observer.</summary>
     internal static void WriteNow(LogWriter writer)
     {
-        Silent silent = new();
-        WriterStep step = writer.WriteOnce(silent);
+        UnstartedObserver observer = new();
+        WriterStep step = writer.WriteOnce(observer);
         if (step != WriterStep.Wrote)
         {
-            throw silent.Error ?? Refusal.DiskFailed(
+            throw observer.Error ?? Refusal.DiskFailed(
                 new DiskException(DiskError.NoSpace, "write", "the log", "no space left"));
         }
     }
@@ -106,28 +109,5 @@ internal static class DirectoryRecovery
             string.Create(
                 CultureInfo.InvariantCulture,
                 $"the log starts after entry {needed}, so a snapshot of entry {needed} or a later one is needed"));
-    }
-
-    private sealed class Silent : ILogStoreObserver
-    {
-        internal StorageException? Error { get; private set; }
-
-        public void Persisted(long token)
-        {
-        }
-
-        public void SnapshotPersisted(SnapshotMetadata metadata)
-        {
-        }
-
-        public void SnapshotAborted(SnapshotMetadata metadata)
-        {
-        }
-
-        public void Failed(StorageException error) => Error = error;
-
-        public void DiskLow(bool low)
-        {
-        }
     }
 }

@@ -16,6 +16,7 @@ internal static class FileNames
     internal const string Unfinished = "UNFINISHED";
     internal const string Member = "MEMBER";
     internal const string Tenure = "TENURE";
+    internal const string Gaps = "GAPS";
     internal const string Temporary = ".tmp";
     private const string LogPrefix = "log-";
     private const string LogSuffix = ".wal";

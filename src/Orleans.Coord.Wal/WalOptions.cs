@@ -42,6 +42,11 @@ public sealed record WalOptions
     /// <summary>Measures the log's syncs; null if nobody needs that.</summary>
     public ISyncMeter? SyncMeter { get; init; }
 
+    /// <summary>
+    /// Whether this is the log of a store's owner. <see cref="OwnedLog"/> then loads it, and it may have gaps.
+    /// </summary>
+    internal bool IsOwned { get; init; }
+
     /// <summary>Whether its two threads end while they have nothing to do.</summary>
     internal bool ParksThreads { get; init; }
 

@@ -44,6 +44,31 @@ public sealed class LostWritesTests
         Assert.True(await NextTokenAsync(anew) > token);
         Assert.Equal(isEmptied, await (await SourceOf(anew).GetAsync()).ExistsAsync("/kept") is null);
     }
+
+    [Fact]
+    public async Task A_client_whose_grant_is_lost_learns_that_its_session_has_expired_also_from_a_later_owner()
+    {
+        int port = OwnCluster.FreePort();
+        await using var cluster = new StoreCluster(_store) { Coord = coord => coord.ClientPort = port };
+        var options = new CoordClientOptions { ConnectionString = $"{await ServingAsync(await cluster.StartAsync())}" };
+        Patient(options);
+        await using CoordClient innocent = await CoordClient.ConnectAsync(options);
+        await innocent.CreateAsync("/kept", mode: CreateMode.Ephemeral);
+        await using CoordClient holder = await CoordClient.ConnectAsync(options);
+        Dictionary<string, (BinaryData?, string)> backup = _store.Rows;
+        await holder.CreateAsync("/lost", mode: CreateMode.Ephemeral);
+        await cluster.StopAsync(cluster.Silos[0]);
+
+        _store.Rows = backup;
+        cluster.Coord = static _ => { };
+        await ServingAsync(await cluster.StartAsync());
+        await cluster.StopAsync(cluster.Silos[0]);
+        cluster.Coord = coord => coord.ClientPort = port;
+        await ServingAsync(await cluster.StartAsync());
+
+        await Eventually.TrueAsync(() => holder.State == SessionState.Expired, "the holder's session expires");
+        Assert.Equal(innocent.SessionId, (await innocent.GetAsync("/kept").Soon()).Stat.EphemeralOwner);
+    }
 }
 
 /// <summary>The start of a log, and a start after all silos have stopped.</summary>

@@ -83,6 +83,26 @@ public sealed class WrongStoreTests
         Assert.Contains("there is no such file", $"{await Record.ExceptionAsync(cluster.StartAsync)}");
     }
 
+    [Fact]
+    public async Task A_snapshot_to_import_beside_a_served_log_shows_at_the_start_and_stops_no_take_over()
+    {
+        string file = Path.GetTempFileName();
+        await using var cluster = new StoreCluster(_store);
+        InProcessSiloHandle first = await cluster.StartAsync();
+        long token = await StoreClusterTests.NextTokenAsync(first);
+        cluster.Coord = coord => coord.Settings["ImportSnapshot"] = file;
+        InProcessSiloHandle second = await cluster.StartAsync();
+        Exception refusal = await Assert.ThrowsAsync<CoordServerException>(() => ServingAsync(second));
+        Assert.Contains("of Coord:ImportSnapshot cannot be imported", refusal.Message);
+        await SaysAsync(second, "of Coord:ImportSnapshot cannot be imported");
+
+        // The owner does not release the head, so the next one raises the zxid.
+        File.Delete(file);
+        _store.CutOff[first.SiloAddress] = true;
+        await Eventually.TrueAsync(() => (bool)HealthOf(second).Data["isOwner"], "the second silo takes over");
+        Assert.True(await StoreClusterTests.NextTokenAsync(second) > token + 1000);
+    }
+
     private sealed class Denied(string state = "42501") : DbException("permission denied for table orleansstorage")
     {
         public override string SqlState => state;

@@ -7,7 +7,7 @@ namespace Orleans.Coord.Replication.Tests;
 public sealed class FeatureLevelTests
 {
     private const byte Old = FeatureLevels.Floor;
-    private const byte New = Old + 2;
+    private const byte New = Old + 3;
     private readonly TestGroup _group = new(3);
 
     [Fact]

@@ -361,7 +361,8 @@ public sealed class RecordDiskTests
         RecordDisk disk = _records.Disk();
         Dictionary<string, RecordFile> files = new[] { @"/coord\windows", path }
             .ToDictionary(name => name, name => new RecordFile(disk, name, hasSmallBlocks: true));
-        _records.Write(RecordDisk.HeadName, new HeadRecord { Epoch = 1, PackedSince = 1, Files = files }.Encode(), null);
+        var head = new HeadRecord { Epoch = 1, PackedSince = 1, Files = files };
+        _records.Write(RecordDisk.HeadName, head.Encode(), null);
         disk.TryLock("", out _);
         Assert.Equal(found.Split(' '), disk.List("/coord").Order());
     }

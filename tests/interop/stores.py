@@ -294,6 +294,10 @@ def test_growing(lab):
         silo = cluster.start(**{"set:ImportSnapshot": moved_back})
         cluster.wait(lambda: "has another log already" in silo.log.read_text(), "the refusal beside the old log")
         cluster.scale(0)
+        cluster.scale(1)
+        silo = cluster.start(**{"set:ImportSnapshot": moved_back})
+        cluster.wait(lambda: "has another log already" in silo.ask("/healthz")[1], "the same beside an owner")
+        cluster.scale(0)
         lab.store.ask("FLUSHALL" if lab.store.kind == "redis" else "DELETE FROM OrleansStorage")
 
         # The second start must not import the snapshot again.
@@ -305,6 +309,14 @@ def test_growing(lab):
             assert first.value > counted and silo.last["holding"].token > token
             counted = last("singleton").value
             cluster.scale(0)
+
+        # A silo reads the file only at its start.
+        cluster.scale(1)
+        silo = cluster.start(**{"set:ImportSnapshot": moved_back})
+        cluster.wait(lambda: "[1451]" in silo.log.read_text(), "the snapshot to be recognised")
+        moved_back.unlink()
+        kill_owner(cluster)
+        assert silo.ask("/healthz")[0] and compatibility.tree_of(port_of(silo)) == tree
 
 
 @only_on("postgres", "redis")

@@ -76,6 +76,17 @@ internal sealed class Attaching(
             return;
         }
 
+        if (request.SessionId != 0 && options.Gaps.Any(gap => gap.Contains(request.LastZxidSeen)))
+        {
+            // Its client may hold a lock that the tree lacks, or may have released one that the tree still has. The
+            // session's znodes go when its time-out has passed, as if the client had crashed.
+            TurnAway(
+                session, $"session 0x{request.SessionId:x} has seen zxid 0x{request.LastZxidSeen:x}, a write that the "
+                + "store has lost. The client is told that its session has expired, and must open a new one",
+                ClosingKind.Mismatch);
+            return;
+        }
+
         switch (local.TryAttach(session))
         {
             case LocalAttach.Attached:
@@ -286,12 +297,15 @@ internal sealed class Attaching(
         server.Attached(session);
     }
 
-    private void TurnAway(ClientSession session)
+    private void TurnAway(ClientSession session) => TurnAway(
+        session, $"session 0x{session.Id:x} is not known here, or the password is wrong", ClosingKind.Ordinary);
+
+    private void TurnAway(ClientSession session, string reason, ClosingKind kind)
     {
         counters.RefusedAttaches++;
         WireFrames.Welcome(
             session.Connection.Output, 0, 0, new byte[CoordLimits.PasswordBytes],
             session.Request.HasReadOnlyByte ? status.IsReadOnly : null);
-        table.Close(session, $"session 0x{session.Id:x} is not known here, or the password is wrong");
+        table.Close(session, reason, kind);
     }
 }

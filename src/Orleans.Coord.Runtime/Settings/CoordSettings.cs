@@ -102,7 +102,7 @@ internal sealed partial record CoordSettings
     [Setting(
         "The highest feature level that this silo supports, 13 or more; see `docs/UPGRADING.md`. 0 means the newest "
         + "that it knows",
-        Min = 0, Max = FeatureLevels.SmallRecords)]
+        Min = 0, Max = FeatureLevels.LogGaps)]
     public int FeatureLevel { get; init; }
 
     [Setting(

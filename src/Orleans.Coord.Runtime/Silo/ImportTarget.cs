@@ -1,5 +1,4 @@
 using Orleans.Coord.Consensus;
-using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Tree;
@@ -11,13 +10,8 @@ namespace Orleans.Coord.Runtime.Silo;
 /// Writes a tree as the first snapshot of a new data directory. Its index is above every imported zxid, so it can serve
 /// clients that have seen those.
 /// </summary>
-internal sealed class ImportTarget : ILogStoreObserver
+internal static class ImportTarget
 {
-    private const int SliceZnodes = 1000;
-
-    private bool _persisted;
-    private StorageException? _failure;
-
     /// <summary>
     /// The first zxid of a group that continues old data. Clients may have seen zxids that these data lack. They would
     /// refuse a server that is behind them, and fencing tokens would repeat.
@@ -34,13 +28,11 @@ internal sealed class ImportTarget : ILogStoreObserver
     public static void Write(
         string path, IEnumerable<ReplicaId> voters, CoordStateMachine machine, Term? term = null, IDisk? disk = null)
     {
-        var target = new ImportTarget();
         var metadata = new SnapshotMetadata(
             new LogIndex(machine.LastApplied), term ?? TermOf(machine.LastApplied),
             QuorumConfig.Create([.. voters]).WithTenures(machine.Ensemble.TenureOf).Encode());
         disk ??= new NativeDisk();
         using DataDirectory directory = DataDirectory.Open(path, new WalOptions { OwnThreads = false }, disk);
-        directory.Start(target);
         if (directory.Log.LastIndex.Value > 0)
         {
             throw new StartupException($"{path} holds a silo's log already; import into an empty folder.");
@@ -48,7 +40,7 @@ internal sealed class ImportTarget : ILogStoreObserver
 
         FirstTree.Begin(path, disk);
         directory.Log.Append([], new HardState(metadata.Term, ReplicaId.None, metadata.Index), 1);
-        target.Fill(directory, machine, metadata);
+        directory.Install(machine, metadata);
         ulong digest = CoordStateMachine.Restore(directory.Snapshots.ReadChunks(metadata)).Digest;
         if (digest != machine.Digest)
         {
@@ -64,12 +56,9 @@ internal sealed class ImportTarget : ILogStoreObserver
     /// <exception cref="StorageException">It cannot be written.</exception>
     public static void Begin(DataDirectory directory, IEnumerable<ReplicaId> voters, CoordStateMachine tree, Term term)
     {
-        var target = new ImportTarget();
-        directory.Start(target);
         directory.Log.Append([], new HardState(term, ReplicaId.None, default), 1);
-        target.Run(directory);
-        target.Fill(
-            directory, tree,
+        directory.Install(
+            tree,
             new SnapshotMetadata(new LogIndex(tree.LastApplied), term, QuorumConfig.Create([.. voters]).Encode()));
     }
 
@@ -82,16 +71,7 @@ internal sealed class ImportTarget : ILogStoreObserver
     {
         var options = new WalOptions { OwnThreads = false, AcceptTailLoss = acceptTailLoss };
         using DataDirectory directory = DataDirectory.Open(path, options, new NativeDisk());
-        Replace(directory, machine, metadata);
-    }
-
-    /// <summary>Does the same in a directory that is open, has no threads of its own, and is not started.</summary>
-    /// <exception cref="StorageException">It cannot be written.</exception>
-    public static void Replace(DataDirectory directory, CoordStateMachine machine, SnapshotMetadata metadata)
-    {
-        var target = new ImportTarget();
-        directory.Start(target);
-        target.Fill(directory, machine, metadata);
+        directory.Install(machine, metadata);
     }
 
     // A new group has zxids of a later epoch, and with them terms above those of the old group: an old member that is
@@ -104,64 +84,4 @@ internal sealed class ImportTarget : ILogStoreObserver
         long term = zxid < FirstZxids.OfClock ? zxid >> ZxidBits << TermBits : zxid >> TermBits;
         return new Term(Math.Clamp(term, 1, 1L << 31));
     }
-
-    private void Fill(DataDirectory directory, CoordStateMachine machine, SnapshotMetadata metadata)
-    {
-        ISnapshotWriter writer = directory.Snapshots.Create(metadata);
-        TreeSnapshot snapshot = machine.BeginSnapshot();
-        var chunk = new JuteWriter();
-        bool more;
-        do
-        {
-            chunk.Clear();
-            more = snapshot.NextSlice(chunk, SliceZnodes, out ReadOnlyMemory<byte> rest);
-            writer.Write(chunk.Written, rest);
-            Run(directory);
-        }
-        while (more);
-
-        writer.Commit();
-        Run(directory);
-        if (!_persisted)
-        {
-            throw _failure ?? new StorageException($"The snapshot in {directory.Path} was not finished.");
-        }
-
-        // The log begins after the snapshot.
-        directory.Log.Reset(metadata.Index, metadata.Term, 2);
-        Run(directory);
-    }
-
-    private void Run(DataDirectory directory)
-    {
-        while (_failure is null && directory.RunOnce())
-        {
-        }
-
-        if (_failure is not null)
-        {
-            throw _failure;
-        }
-    }
-
-    void ILogStoreObserver.Persisted(long token)
-    {
-        // The last step commits the snapshot, and this waits for it.
-    }
-
-    void ILogStoreObserver.SnapshotPersisted(SnapshotMetadata metadata) => _persisted = true;
-
-    void ILogStoreObserver.SnapshotAborted(SnapshotMetadata metadata) => _failure = NoSpace();
-
-    void ILogStoreObserver.Failed(StorageException error) => _failure = error;
-
-    void ILogStoreObserver.DiskLow(bool low)
-    {
-        if (low)
-        {
-            _failure = NoSpace();
-        }
-    }
-
-    private static StorageException NoSpace() => new("There is not enough free space on the disk for the import.");
 }

@@ -70,6 +70,16 @@ internal sealed class ApplicationStore(
     /// <summary>The disk for one claim.</summary>
     public RecordDisk NewDisk(OwnerNote note) => new(_records, note.ToString(), Note) { LongestPauseMs = 250 };
 
+    /// <summary>Reads the <see cref="FirstTree"/> of the log. It waits while the store is away.</summary>
+    /// <exception cref="IOException">The store refuses, or the waiting was stopped.</exception>
+    public ulong ReadFirstTree(CancellationToken stop)
+    {
+        using var disk = new RecordDisk(_records, owner: "");
+        using CancellationTokenRegistration giveUp = stop.Register(disk.StopWaiting);
+        disk.Look(Path.Combine(OwnerTerm.Folder, FileNames.Imported));
+        return FirstTree.Read(OwnerTerm.Folder, disk);
+    }
+
     /// <summary>Notes how a call has ended: null for an answer, else the outage or the refusal.</summary>
     public void Note(Exception? error)
     {

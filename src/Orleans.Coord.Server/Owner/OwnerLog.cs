@@ -61,4 +61,9 @@ internal static partial class OwnerLog
         1451, LogLevel.Information,
         "The log began with the snapshot {File}, so it is not imported again. Remove the setting ImportSnapshot")]
     public static partial void NotImported(ILogger logger, string file);
+
+    [LoggerMessage(
+        1452, LogLevel.Error,
+        "The setting ImportSnapshot does not fit the log that the silos serve. Do what the reason says: {Reason}")]
+    public static partial void WrongImport(ILogger logger, string reason);
 }

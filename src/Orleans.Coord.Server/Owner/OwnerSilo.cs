@@ -34,13 +34,16 @@ internal sealed class OwnerSilo : IOwnerSilo
     private readonly SharedOwnerClock _clock = new();
     private readonly SemaphoreSlim _doubts = new(0);
     private readonly TaskCompletionSource _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly SnapshotImport? _import;
     private volatile OwnerRoute _route;
     private volatile OwnerTerm? _serving;
     private volatile string? _waits;
     private volatile string? _filtered;
+    private volatile string? _wrongImport;
     private volatile LogMemory _memory = LogMemory.None;
     private ApplicationStore? _store;
     private StoredRecord? _record;
+    private Task? _firstAnswer;
 
     public OwnerSilo(CoordSettings settings, IServiceProvider services, ILoggerFactory loggers)
     {
@@ -53,6 +56,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         byte level = settings.FeatureLevel == 0 ? FeatureLevels.Latest : (byte)settings.FeatureLevel;
         _own = new OwnerNote(Self.ToParsableString(), silo.ClusterId, level);
         _ownership = new Ownership(_own);
+        _import = settings.ImportSnapshot.Length == 0 ? null : new(Path.GetFullPath(settings.ImportSnapshot), _logger);
         _route = new OwnerRoute(null, 0, _grains, Doubt);
         _replicas.Add(_route.ForGrains(_replicas.OwnId, here: null));
     }
@@ -71,7 +75,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     public Task Answered => _answered.Task;
 
     /// <summary>Why no owner answers; null if one does, and writes to the store.</summary>
-    public string? Trouble => _filtered ?? ((_serving?.QuietMs ?? _route.QuietMs) < HealthyMs ? null
+    public string? Trouble => _filtered ?? _wrongImport ?? ((_serving?.QuietMs ?? _route.QuietMs) < HealthyMs ? null
         : _store?.Trouble ?? _waits ?? "No silo serves the log at the moment. One is about to take it over.");
 
     /// <summary>Whether the owner refuses writes, because its tree is full.</summary>
@@ -151,6 +155,28 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
     }
 
+    private void NoteAnswer(CancellationToken stop) => _firstAnswer ??= CheckImportAsync(stop);
+
+    // A wrong setting shows at the start of the silo that has it. That silo still takes over when the owner is gone.
+    private async Task CheckImportAsync(CancellationToken stop)
+    {
+        try
+        {
+            await (_import is null ? Task.CompletedTask
+                : OwnerTerm.OnOwnThread(() => _import.RequireInLog(() => _store!.ReadFirstTree(stop))));
+            _answered.TrySetResult();
+        }
+        catch (Exception e) when (e is StartupException or IOException)
+        {
+            if (!stop.IsCancellationRequested)
+            {
+                _wrongImport = e.Message;
+                OwnerLog.WrongImport(_logger, e.Message);
+                _answered.TrySetException(new CoordServerException(e.Message, e));
+            }
+        }
+    }
+
     // Nothing but the application's call filters lies between a silo and a grain of its own.
     private async Task CheckFiltersAsync(CancellationToken stop)
     {
@@ -221,7 +247,7 @@ internal sealed class OwnerSilo : IOwnerSilo
                 _clock.Follow(timeMs);
             }
 
-            _answered.TrySetResult();
+            NoteAnswer(stop);
         }
         else
         {
@@ -272,10 +298,13 @@ internal sealed class OwnerSilo : IOwnerSilo
         long began = Environment.TickCount64;
         var term = new OwnerTerm(store.NewDisk(_ownership.Claim), _ownership.Claim, _clock);
         Exception? failure = null;
+
+        // If a running silo has seen the log served, this is a take-over, and no setting may stop it.
+        SnapshotImport? import = _ownership.Memory.ServedEpoch == 0 ? _import : null;
         try
         {
             if ((_record is not null || await store.MayFoundAsync().WaitAsync(stop))
-                && await term.TryBeginAsync(_record, _ownership.IsHeadKnown, _settings, _loggers, stop))
+                && await term.TryBeginAsync(_record, _ownership.IsHeadKnown, import, _settings, _loggers, stop))
             {
                 store.NoteCured();
                 await ServeAsync(term, began, stop);
@@ -325,7 +354,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         _route.Open(quietMs: 0);
         int znodes = (await pump.Serving).Znodes;
         OwnerLog.Serves(_logger, epoch, znodes, Environment.TickCount64 - began);
-        _answered.TrySetResult();
+        NoteAnswer(stop);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
         OwnerClockWatch.RunAsync(_clock, _others, _logger, over.Token).Ignore();
         Task<byte> raising = NextLevelAsync(level, over.Token);
@@ -366,7 +395,8 @@ internal sealed class OwnerSilo : IOwnerSilo
         {
             OwnershipState.OtherCluster =>
                 $"The cluster {note!.Cluster} has the same ServiceId, and owns the log. This cluster takes over ten "
-                + "seconds after that one has stopped. If both should serve, give each a ServiceId of its own.",
+                + "seconds after that one has stopped, or a minute after it has crashed. If both should serve, give "
+                + "each a ServiceId of its own.",
             OwnershipState.TooOld =>
                 $"The log needs feature level {note!.Level}, and this silo knows only {_own.Level}. Start a silo of "
                 + "the newer version, or remove the setting FeatureLevel.",

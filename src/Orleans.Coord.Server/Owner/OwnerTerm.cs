@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Wal;
@@ -15,8 +16,8 @@ namespace Orleans.Coord.Server.Owner;
 /// <param name="clock">The log's time.</param>
 internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerClock clock) : IAsyncDisposable
 {
-    // The data must be found again under any ClusterId.
-    private const string Folder = "/coord";
+    /// <summary>The log's folder on its disk. The data must be found again under any ClusterId.</summary>
+    public const string Folder = "/coord";
 
     // For so many pulses, the founder of a log makes sure that the store shows its head to the others.
     private const int FirstRereads = 30;
@@ -53,11 +54,13 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
     /// <summary>Claims the head, and loads the replica. Returns false if the head has changed meanwhile.</summary>
     /// <param name="watched">The head as it was read; null if there was none.</param>
     /// <param name="isKnown">See <see cref="Ownership.IsHeadKnown"/>.</param>
+    /// <param name="import">What an empty log begins with; null for an empty tree.</param>
     /// <param name="settings">Checked settings.</param>
     /// <param name="loggers">For the replica and its gateway.</param>
     /// <param name="stop">Ends the waiting for the store.</param>
     public async Task<bool> TryBeginAsync(
-        StoredRecord? watched, bool isKnown, CoordSettings settings, ILoggerFactory loggers, CancellationToken stop)
+        StoredRecord? watched, bool isKnown, SnapshotImport? import, CoordSettings settings, ILoggerFactory loggers,
+        CancellationToken stop)
     {
         await using CancellationTokenRegistration giveUp = stop.Register(disk.StopWaiting);
         if (!await OnOwnThread(() => disk.TryClaim(watched)))
@@ -75,15 +78,8 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
                 + "written these records. Choose another ServiceId, or bring the log's records back.");
         }
 
-        // The store keeps what it has confirmed. A second snapshot would only double the log that a take-over reads.
-        var storage = new ReplicaStorage(disk, Folder) { SnapshotsKept = 1 };
+        var storage = new ReplicaStorage(disk, Folder) { Owned = isKnown ? static _ => { } : log => Leap(log, import) };
         settings = settings with { FeatureLevel = note.Level };
-        if (!isKnown)
-        {
-            DateTimeOffset now = DateTimeOffset.FromUnixTimeMilliseconds(clock.Correct().WallMs);
-            await OnOwnThread(() => ClockLeap.Make(settings, storage, now, loggers.CreateLogger(OwnerLog.Category)));
-        }
-
         Silo = await OnOwnThread(() => RunningSilo.Open(
             settings, links: null, loggers, storage, new() { IsEmbedded = true, OwnerClock = clock }));
         Silo.Replica.Pump.Inspect(static replica => replica.Reachable(true));
@@ -128,9 +124,26 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
         _over.Dispose();
     }
 
-    // All of this waits for the store, whose calls need the thread pool.
+    /// <summary>Runs work that waits for the store, whose calls need the thread pool.</summary>
+    public static Task OnOwnThread(Action work) =>
+        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
     private static Task<T> OnOwnThread<T>(Func<T> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+    private void Leap(OwnedLog log, SnapshotImport? import)
+    {
+        // This is the log's time, because this silo's clock may be wrong.
+        DateTimeOffset now = DateTimeOffset.FromUnixTimeMilliseconds(clock.Correct().WallMs);
+        if (import?.TreeFor(disk, log.Tree.LastApplied, note.Level) is { } tree)
+        {
+            log.Begin(tree, FirstZxids.After(tree.LastApplied, now));
+        }
+        else
+        {
+            log.Leap(FirstZxids.After(log.HighestZxid, now, FirstZxids.StoreLeap), note.Level);
+        }
+    }
 
     private StorageException? Pulse(int rereads)
     {

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
 using Orleans.Coord.Wal;
 
@@ -7,11 +6,15 @@ namespace Orleans.Coord.Server.Owner;
 
 /// <summary>
 /// Brings a tree from another way to run into a store, before anybody is served. Only an empty log takes it. The log
-/// remembers its snapshot, so a setting that is left behind does no harm.
+/// remembers its snapshot, so a setting that is left behind does no harm. Only a silo's start looks at the file.
 /// </summary>
-internal static class SnapshotImport
+/// <param name="file">The snapshot's full path.</param>
+/// <param name="logger">Learns whether it is imported.</param>
+internal sealed class SnapshotImport(string file, ILogger logger)
 {
-    /// <summary>Fails the silo's start at once. Otherwise only a start after all silos have stopped would.</summary>
+    private volatile bool _isInLog;
+
+    /// <summary>Fails the silo's start at once. Otherwise that would wait for the store.</summary>
     /// <exception cref="StartupException">The setting names no file.</exception>
     public static void RequireFile(CoordSettings settings)
     {
@@ -24,52 +27,60 @@ internal static class SnapshotImport
     }
 
     /// <summary>The snapshot's tree without its sessions; null if there is none, or if the log began with it.</summary>
-    /// <param name="settings">They name the snapshot, and the log's feature level.</param>
-    /// <param name="storage">Claimed. It gets the snapshot's mark.</param>
+    /// <param name="disk">Claimed. It gets the snapshot's mark.</param>
     /// <param name="logZxid">The newest zxid of the log.</param>
-    /// <param name="logger">Learns which of the two is used.</param>
+    /// <param name="level">The log's feature level.</param>
     /// <exception cref="StartupException">The snapshot cannot be used.</exception>
-    public static CoordStateMachine? TreeFor(
-        CoordSettings settings, ReplicaStorage storage, long logZxid, ILogger logger)
+    public CoordStateMachine? TreeFor(IDisk disk, long logZxid, byte level)
     {
-        if (settings.ImportSnapshot.Length == 0)
-        {
-            return null;
-        }
-
-        string file = Path.GetFullPath(settings.ImportSnapshot);
-        CoordStateMachine saved = Read(file);
         if (logZxid > 0)
         {
-            if (FirstTree.Read(storage.Path, storage.Disk) != FirstTree.MarkOf(saved.LastApplied, saved.Digest))
-            {
-                throw Refusal(
-                    file, "The store has another log already. To keep that log, remove the setting. To replace it, "
-                    + "stop all silos, and delete the log's records.");
-            }
-
-            OwnerLog.NotImported(logger, file);
+            RequireInLog(() => FirstTree.Read(OwnerTerm.Folder, disk));
             return null;
         }
 
-        if (saved.FeatureLevel > settings.FeatureLevel)
+        CoordStateMachine saved = Read();
+        if (saved.FeatureLevel > level)
         {
             throw Refusal(
-                file, $"It needs feature level {saved.FeatureLevel}, and the log has {settings.FeatureLevel}. "
-                + "Delete the log's records, and remove the setting FeatureLevel.");
+                $"It needs feature level {saved.FeatureLevel}, and the log has {level}. Delete the log's records, and "
+                + "remove the setting FeatureLevel.");
         }
 
         if (ForeignTree.FaultOf(saved) is { } fault)
         {
-            throw Refusal(file, fault);
+            throw Refusal(fault);
         }
 
         OwnerLog.Imports(logger, file, saved.LastApplied);
-        FirstTree.Write(storage.Path, storage.Disk, saved.LastApplied, saved.Digest);
+        FirstTree.Write(OwnerTerm.Folder, disk, saved.LastApplied, saved.Digest);
+        _isInLog = true;
         return saved.At(saved.LastApplied + 1, saved.LastTime, EnsembleConfig.None, saved.FeatureLevel);
     }
 
-    private static CoordStateMachine Read(string file)
+    /// <summary>Checks that a log which is not empty began with the snapshot.</summary>
+    /// <param name="readMark">Reads the log's <see cref="FirstTree"/>.</param>
+    /// <exception cref="StartupException">It did not.</exception>
+    public void RequireInLog(Func<ulong> readMark)
+    {
+        if (_isInLog)
+        {
+            return;
+        }
+
+        CoordStateMachine saved = Read();
+        if (readMark() != FirstTree.MarkOf(saved.LastApplied, saved.Digest))
+        {
+            throw Refusal(
+                "The store has another log already. To keep that log, remove the setting. To replace it, stop all "
+                + "silos, and delete the log's records.");
+        }
+
+        OwnerLog.NotImported(logger, file);
+        _isInLog = true;
+    }
+
+    private CoordStateMachine Read()
     {
         try
         {
@@ -77,10 +88,10 @@ internal static class SnapshotImport
         }
         catch (Exception e) when (e is IOException or SnapshotFormatException or FeatureLevelException)
         {
-            throw Refusal(file, e.Message);
+            throw Refusal(e.Message);
         }
     }
 
-    private static StartupException Refusal(string file, string reason) =>
+    private StartupException Refusal(string reason) =>
         new($"The snapshot {file} of Coord:ImportSnapshot cannot be imported. {reason}");
 }

@@ -77,11 +77,17 @@ public static class FeatureLevels
     internal const byte SmallRecords = 15;
 
     /// <summary>
+    /// A log in grain storage raises its zxid without a new snapshot, so its entries may have gaps. Entries do the same
+    /// as before.
+    /// </summary>
+    public const byte LogGaps = 16;
+
+    /// <summary>
     /// The lowest level at which entries are written, because every member knows it. Lower ones occur only in stored
     /// logs and snapshots.
     /// </summary>
     public const byte Floor = MultiStat;
 
     /// <summary>The newest level that this version knows.</summary>
-    public static byte Latest => SmallRecords;
+    public static byte Latest => LogGaps;
 }

@@ -33,6 +33,9 @@ internal sealed class LogRecovery(string directory, Manifest manifest, IDisk dis
     /// <summary>Bugs to plant; for tests only.</summary>
     internal WalFaults Faults { get; init; }
 
+    /// <summary>Is given each batch; null if nobody collects the entries.</summary>
+    internal RecoveredEntries? Entries { get; init; }
+
     /// <summary>What it found and did, for the operator.</summary>
     internal List<string> Notes { get; } = [];
 
@@ -137,6 +140,11 @@ internal sealed class LogRecovery(string directory, Manifest manifest, IDisk dis
             if (batch.SyncedBefore != segment.End || !follows)
             {
                 throw Refusal.Damaged(segment.Path, segment.End, "the batch there does not continue the one before it");
+            }
+
+            if (Entries?.TryAdd(batch, Map.LastIndex, _reader) == false)
+            {
+                throw Refusal.Damaged(segment.Path, segment.End, "the entries there do not fit into their batch");
             }
 
             Map.Add(segment, segment.End, batch);

@@ -12,7 +12,6 @@ internal sealed class LogStore(
     private readonly List<Segment> _trimmed = [];
     private LogIndex _last = map.LastIndex;
     private LogIndex? _resetTo;
-    private long _token = long.MinValue;
 
     /// <summary>Bugs to plant; for tests only.</summary>
     internal WalFaults Faults { get; init; }
@@ -41,7 +40,10 @@ internal sealed class LogStore(
     public long OverheadBytes => RecoveredBytes + writer.OverheadBytes;
 
     /// <summary>What counts as overhead from before the start.</summary>
-    internal long RecoveredBytes { get; init; }
+    internal long RecoveredBytes { get; set; }
+
+    /// <summary>The token of the newest append or reset.</summary>
+    internal long LastToken { get; private set; } = long.MinValue;
 
     /// <inheritdoc/>
     public void AllowPacking() => writer.AllowPacking();
@@ -115,8 +117,8 @@ internal sealed class LogStore(
 
     private void TakeToken(long token)
     {
-        Invariant.Check(token > _token);
-        _token = token;
+        Invariant.Check(token > LastToken);
+        LastToken = token;
     }
 
     private void ReadFromDisk(LogIndex from, LogIndex to, ref long budget, List<Entry> entries)

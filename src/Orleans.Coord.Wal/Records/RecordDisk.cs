@@ -252,6 +252,13 @@ public sealed class RecordDisk : IDisk, IDisposable
         return true;
     }
 
+    /// <summary>Makes a file of the present head readable, without a claim. The file must never change.</summary>
+    internal void Look(string path)
+    {
+        Take();
+        _files.GetValueOrDefault(Stored(path))?.Reopen();
+    }
+
     /// <summary>Rewrites the head although no file has changed. That proves that nobody has taken over.</summary>
     /// <param name="owner">Another text for the owner's name; null keeps it.</param>
     internal void Touch(string? owner = null)

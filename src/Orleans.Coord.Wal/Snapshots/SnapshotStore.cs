@@ -139,6 +139,7 @@ internal sealed class SnapshotStore(
 
     /// <summary>
     /// Finds the snapshots at start-up. Reads the whole newest one, or if it is damaged, the one before, and so on.
+    /// An owner keeps only one, and checks it as it loads the tree.
     /// </summary>
     internal void Load()
     {
@@ -158,7 +159,7 @@ internal sealed class SnapshotStore(
             try
             {
                 using SnapshotFileReader reader = new(disk, path);
-                while (_whole.Count == 0 && reader.TryReadChunk(ref buffer, out _))
+                while (_whole.Count == 0 && !options.IsOwned && reader.TryReadChunk(ref buffer, out _))
                 {
                 }
 

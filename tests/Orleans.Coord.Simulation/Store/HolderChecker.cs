@@ -14,7 +14,21 @@ internal sealed class HolderChecker(SimStoreWorld world, IReadOnlyList<SimHolder
     /// <summary>How far the time of the newest write is from the true time.</summary>
     public long ClockErrorMs { get; private set; }
 
-    public int Writes => _versions.Count;
+    public int Writes { get; private set; }
+
+    /// <summary>The operator accepts that writes are lost. Tokens must still rise.</summary>
+    public void AcceptLoss()
+    {
+        _versions.Clear();
+        Acknowledged = 0;
+    }
+
+    /// <summary>A holder has connected again. If it still has its lock, nobody else may have it.</summary>
+    public void Returned(SimHolder holder)
+    {
+        SimHolder? other = holders.FirstOrDefault(one => one != holder && one.Believes);
+        SimViolationException.Unless(!holder.Believes || other is null, "exclusion", $"{holder} holds beside {other}");
+    }
 
     /// <summary>An answer may come so late that its holder no longer trusts it. That is no grant.</summary>
     public void Granted(SimHolder holder, long token)
@@ -36,6 +50,7 @@ internal sealed class HolderChecker(SimStoreWorld world, IReadOnlyList<SimHolder
     public void Wrote(long zxid, int version, long timeMs)
     {
         SimViolationException.Unless(_versions.TryAdd(zxid, version), "fence", $"two writes have zxid {zxid}");
+        Writes++;
         int at = _versions.IndexOfKey(zxid);
         SimViolationException.Unless(
             (at == 0 || _versions.GetValueAtIndex(at - 1) < version)

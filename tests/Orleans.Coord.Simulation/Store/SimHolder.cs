@@ -68,7 +68,8 @@ internal sealed class SimHolder(SimStoreWorld world, HolderKind kind, int timeou
     private void Connect()
     {
         // A client inside the owner's silo finds no other owner until that silo learns that it is deposed.
-        if ((isInside && _owner is { IsOver: false } ? _owner : world.PickServing()) is { } owner)
+        if (!world.AreHoldersAway
+            && (isInside && _owner is { IsOver: false } ? _owner : world.PickServing()) is { } owner)
         {
             _owner = owner;
             (_connection, _heardMs, _pingedMs) = (new Connection(this, owner), world.NowMs, world.NowMs);
@@ -163,6 +164,7 @@ internal sealed class SimHolder(SimStoreWorld world, HolderKind kind, int timeou
             (_sessionId, _password) = (reader.ReadLong(), reader.ReadBuffer().ToArray());
             (connection.IsWelcomed, _confirmedMs) = (true, _pingedMs);
             _heardMs = kind == HolderKind.Reading ? world.NowMs : _pingedMs;
+            world.Checker.Returned(this);
             return;
         }
 

@@ -18,7 +18,11 @@ internal sealed class SimOwnerReplica : ILogStoreObserver, IDisposable
     private bool _isTurnDue;
 
     /// <summary>Loads it. The rest of the world runs meanwhile.</summary>
-    public SimOwnerReplica(SimStoreWorld world, SimOwnerSilo silo, RecordDisk disk)
+    /// <param name="world">The world.</param>
+    /// <param name="silo">The owner.</param>
+    /// <param name="disk">Claimed.</param>
+    /// <param name="loaded">Gets the log before the replica does.</param>
+    public SimOwnerReplica(SimStoreWorld world, SimOwnerSilo silo, RecordDisk disk, Action<OwnedLog> loaded)
     {
         (_world, _silo) = (world, silo);
         var wal = new WalOptions
@@ -26,22 +30,25 @@ internal sealed class SimOwnerReplica : ILogStoreObserver, IDisposable
             SegmentBytes = 16 << 10,
             QuickSegmentBytes = 16 << 10,
             ReserveBytes = 0,
-            SnapshotsKept = 1,
             OwnThreads = false,
             DrawIncarnation = () => world.Random.Next() | 1,
             Faults = world.Bug.InWal(),
         };
+        _directory = DataDirectory.Open("/coord", OwnedLog.Adapt(wal), disk);
+        var log = new OwnedLog(_directory, disk);
+        loaded(log);
         var options = new ReplicaOptions
         {
             Raft = new() { ConfirmReadsByWrite = true },
             TickMs = TickMs,
             PasswordSecret = BitConverter.GetBytes(world.Random.Next()),
             SnapshotLogBytes = 16 << 10,
+            Gaps = world.Bug == PlantedBug.IgnoreGaps ? [] : log.Gaps,
             Faults = world.Bug.InReplica(),
         };
-        _directory = DataDirectory.Open("/coord", wal, disk);
         var random = new SplitMix64(world.Random.Next());
-        Replica = Replica.Open(options, _directory.Log, _directory.Snapshots, null, random, silo.OwnersTime);
+        Replica = Replica.Open(
+            options, _directory.Log, _directory.Snapshots, null, random, silo.OwnersTime, () => log.Tree, log.End);
         _directory.Start(this);
         _tickedMs = world.NowMs;
         Tick();

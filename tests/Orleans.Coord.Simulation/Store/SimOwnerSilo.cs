@@ -1,4 +1,5 @@
 using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Wal;
 
@@ -193,10 +194,7 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         }
         else if (world.NowMs >= loadedAtMs)
         {
-            _replica = new SimOwnerReplica(world, this, _disk!);
-            long loaded = _replica.Replica.Raft.Log.LastIndex.Value;
-            SimViolationException.Unless(
-                loaded >= acknowledged, "fence", $"{Name} has loaded {loaded} entries of {acknowledged} acknowledged");
+            _replica = new SimOwnerReplica(world, this, _disk!, log => Load(log, acknowledged));
         }
 
         _wroteMs = Written == before ? _wroteMs : world.NowMs;
@@ -207,6 +205,18 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
 
         Own(loadedAtMs, acknowledged);
     });
+
+    private void Load(OwnedLog log, long acknowledged)
+    {
+        long loaded = log.Tree.LastApplied;
+        SimViolationException.Unless(
+            loaded >= acknowledged, "fence", $"{Name} has loaded {loaded} entries of {acknowledged} acknowledged");
+        if (!_ownership.IsHeadKnown)
+        {
+            DateTimeOffset now = DateTimeOffset.FromUnixTimeMilliseconds(OwnersTime.WallMs);
+            log.Leap(FirstZxids.After(log.HighestZxid, now, FirstZxids.StoreLeap), _note!.Level);
+        }
+    }
 
     private void End(bool hasFailed)
     {

@@ -1,4 +1,6 @@
+using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Replication.Owner;
+using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Simulation;
 
@@ -6,7 +8,7 @@ namespace Orleans.Coord.Simulation;
 /// Silos that come and go around one log in a store that is slow, fails, and loses answers, while clients take turns at
 /// one lock. After the faults, an owner must serve and stay. Then it is killed, and the next one is stopped, and each
 /// must be replaced in time. Then only the owner loses the store. In the end the store goes back, and nobody may
-/// serve.
+/// serve until all silos have stopped. The clients outlive that.
 /// </summary>
 internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) : ISimulation
 {
@@ -16,6 +18,9 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
 
     // A take-over, and the longest session time-out.
     private const int CutMs = 45_000;
+
+    // The oldest level that a silo may have, which leaps by a snapshot.
+    private const byte OldLevel = FeatureLevels.LogGaps - 1;
 
     private const int CalmLatencyMs = 10;
     private const int CalmLoadMs = 200;
@@ -46,6 +51,9 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
 
     /// <summary>Whether no holder releases its lock.</summary>
     public bool HoldersKeep { get; private set; }
+
+    /// <summary>Whether no holder reaches an owner.</summary>
+    public bool AreHoldersAway { get; private set; }
 
     public long NowMs => Scheduler.NowUs / 1000;
 
@@ -110,7 +118,7 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
         .Any(other => other.IsAlive && other.Cluster == silo.Cluster && other.Name != owner?.Silo);
 
     /// <summary>How far a new silo's wall clock is ahead.</summary>
-    public long WallAheadMs() => Random.Pick(0, 0, 180_000, -180_000);
+    public long WallAheadMs() => HasStoreGoneBack ? 0 : Random.Pick(0, 0, 180_000, -180_000);
 
     /// <summary>The replica of any silo that takes itself for the owner.</summary>
     public SimOwnerReplica? PickServing() =>
@@ -126,7 +134,8 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
     private void Start(string? cluster = null)
     {
         cluster ??= seed % 4 == 0 && Random.OneIn(3) ? "green" : "blue";
-        Silos.Add(new SimOwnerSilo(this, Silos.Count + 1, cluster, (byte)(_isCalm ? 2 : Random.Between(1, 2))));
+        byte level = _isCalm || Random.OneIn(2) ? FeatureLevels.LogGaps : OldLevel;
+        Silos.Add(new SimOwnerSilo(this, Silos.Count + 1, cluster, level));
         Trace(TraceKind.Start, Silos.Count, Silos[^1].Level, cluster);
         Silos[^1].Start();
     }
@@ -153,7 +162,7 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
     private void CheckRecovery()
     {
         Start("blue");
-        Await(30_000, "an owner", () => Owner is not null);
+        Await(90_000, "an owner", () => Owner is not null);
         string cluster = Owner!.Cluster;
         Start(cluster);
         Start(cluster);
@@ -205,7 +214,7 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
         Array.ForEach([.. Running.Where(silo => silo.Cluster != cluster)], static silo => silo.Dispose());
         Start(cluster);
         Action goBack = Random.OneIn(2) ? Records.Remember() : Records.Clear;
-        Scheduler.RunFor(4000);
+        Scheduler.RunFor(Random.Pick(4000, 20_000));
         (long epoch, HasStoreGoneBack) = (Owner!.ServedEpoch, true);
         goBack();
         foreach (SimOwnerSilo old in Running)
@@ -218,6 +227,34 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
         Scheduler.RunFor(5000);
         SimViolationException.Unless(
             PickServing() is null, "token", $"a silo serves although the store has lost writes of epoch {epoch}");
+        AcceptLoss(goBack);
+    }
+
+    // The operator's steps. A ZooKeeper client that has lost its connection keeps its session for as long as it takes.
+    private void AcceptLoss(Action goBack)
+    {
+        Array.ForEach(Running, static silo => silo.Dispose());
+
+        // Only a right clock raises the tokens. A wrong one has given the log a lead of three minutes and some leaps.
+        Await(600_000, "a clock that overtakes the zxids", () =>
+            FirstZxids.At(DateTimeOffset.FromUnixTimeMilliseconds(StartWallMs + NowMs)) > Checker.Acknowledged);
+        Scheduler.RunFor(30_000);
+        goBack();
+        Checker.AcceptLoss();
+
+        // The owner that has seen the gap may be gone before any client connects.
+        AreHoldersAway = true;
+        string cluster = Records.Head?.Note.Cluster ?? "blue";
+        for (int owners = Random.Between(1, 3); owners > 0; owners--)
+        {
+            Owner?.Dispose();
+            Start(cluster);
+            Await(10_000, "an owner after the loss", () => Owner is not null);
+        }
+
+        AreHoldersAway = false;
+        (int writes, int grants) = (Checker.Writes, Checker.Grants);
+        Await(180_000, "grants after the loss", () => Checker.Writes > writes && Checker.Grants > grants + 1);
     }
 
     private void Await(int boundMs, string what, Func<bool> condition) => SimViolationException.Unless(

@@ -82,6 +82,9 @@ public enum PlantedBug
 
     /// <summary>A planner's write ignores the catalog's version. The simulator has this switch itself.</summary>
     WriteAnyVersion,
+
+    /// <summary>An owner lets in clients that have seen lost writes. The simulator has this switch too.</summary>
+    IgnoreGaps,
 }
 
 /// <summary>Where a planted bug goes: the switch of the same name.</summary>
@@ -103,7 +106,8 @@ public static class PlantedBugs
         bug == PlantedBug.WriteAnyVersion || bug.InGrid() != GridFaults.None;
 
     /// <summary>Whether only a log in a store can bring it to light.</summary>
-    public static bool NeedsStore(this PlantedBug bug) => bug is PlantedBug.NoFence or PlantedBug.ServeWithoutProof;
+    public static bool NeedsStore(this PlantedBug bug) =>
+        bug is PlantedBug.NoFence or PlantedBug.ServeWithoutProof or PlantedBug.IgnoreGaps;
 
     internal static GridFaults InGrid(this PlantedBug bug) => Named<GridFaults>(bug);
 

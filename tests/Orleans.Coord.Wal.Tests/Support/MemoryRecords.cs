@@ -49,6 +49,9 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
     /// <summary>How often it was asked for records.</summary>
     internal int Questions { get; private set; }
 
+    /// <summary>The name of each record that was read, as often as it was.</summary>
+    internal List<string> Reads { get; } = [];
+
     /// <summary>The most records that it was given at once.</summary>
     internal int MostAtOnce { get; private set; }
 
@@ -60,6 +63,7 @@ internal sealed class MemoryRecords(ulong seed) : IRecordStore
     public IReadOnlyList<StoredRecord?> ReadAll(IReadOnlyList<string> names)
     {
         Questions++;
+        Reads.AddRange(names);
         MayFail();
         return [.. names.Select(
             name => _records.TryGetValue(name, out StoredRecord record) ? record : (StoredRecord?)null)];

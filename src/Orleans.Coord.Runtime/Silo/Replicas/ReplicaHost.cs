@@ -20,8 +20,8 @@ namespace Orleans.Coord.Runtime.Silo;
 /// <param name="Path">The folder on it.</param>
 internal sealed record ReplicaStorage(IDisk Disk, string Path)
 {
-    /// <inheritdoc cref="WalOptions.SnapshotsKept"/>
-    public int SnapshotsKept { get; init; } = 2;
+    /// <summary>For the owner of a log in a store: gets the loaded log, and may raise its zxid. Else null.</summary>
+    public Action<OwnedLog>? Owned { get; init; }
 }
 
 /// <summary>One replica that this process runs: its data, its mailbox and its clock.</summary>
@@ -53,6 +53,8 @@ internal sealed class ReplicaHost : IAsyncDisposable
     private readonly SharedByMembers? _shared;
     private ReplicaClock? _clock;
     private Task<CoordStateMachine?>? _tree;
+    private SnapshotMetadata? _replayed;
+    private IReadOnlyList<ZxidGap> _gaps = [];
     private long _openTicks;
     private bool _isInRecords;
 
@@ -140,20 +142,19 @@ internal sealed class ReplicaHost : IAsyncDisposable
     {
         var meters = new SiloMeters();
         long begun = Stopwatch.GetTimestamp();
-        WalOptions options = WalOptionsOf(settings) with { SyncMeter = meters, SnapshotsKept = storage.SnapshotsKept };
-        if (storage.Disk is RecordDisk)
-        {
-            // A new file costs nothing there. An old one keeps its records, and a write into it reads them first.
-            options = options with { LeastReusedBytes = long.MaxValue };
-        }
-
+        WalOptions options = WalOptionsOf(settings) with { SyncMeter = meters };
+        options = storage.Owned is null ? options : OwnedLog.Adapt(options);
         DataDirectory directory = DataDirectory.Open(storage.Path, options, storage.Disk);
         try
         {
+            OwnedLog? owned = storage.Owned is null ? null : new(directory, storage.Disk);
+            storage.Owned?.Invoke(owned!);
             AuditLog? audit = AuditLog.Open(settings, loggers);
             return new ReplicaHost(settings, directory, meters, loggers, time ?? TimeProvider.System, audit, shared)
             {
-                _tree = ReadTree(directory),
+                _tree = owned is null ? ReadTree(directory) : Task.FromResult<CoordStateMachine?>(owned.Tree),
+                _replayed = owned?.End,
+                _gaps = owned?.Gaps ?? [],
                 _isInRecords = storage.Disk is RecordDisk,
                 _openTicks = Stopwatch.GetTimestamp() - begun,
             };
@@ -181,6 +182,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
                 Raft = options.Raft with { ConfirmReadsByWrite = true },
                 MaxEntryBytes = StoredEntryBytes,
                 CountsLogOverhead = true,
+                Gaps = _gaps,
             };
         }
 
@@ -203,7 +205,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
             options with { ApplyMeter = Meters, Witness = _witness, Notes = _notes, Budgets = Pump.Budgets },
             Directory.Log, Directory.Snapshots, links is null ? null : Pump.BehindReplies(links),
             new SplitMix64(BinaryPrimitives.ReadUInt64LittleEndian(seed)), _clock.Now(),
-            () => tree.GetAwaiter().GetResult());
+            () => tree.GetAwaiter().GetResult(), _replayed);
         if (joins && options.Voters.Count == 1 && replica.Raft.Configuration.Equals(QuorumConfig.Create([options.Id])))
         {
             // Two unrelated logs may agree in index and term, so Raft would not tell them apart.

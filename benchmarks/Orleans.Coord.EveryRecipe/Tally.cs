@@ -9,6 +9,7 @@ public interface ITally : IGrainWithStringKey
     Task AddAsync();
 }
 
+[GrainType("tally")]
 internal sealed class Tally : SingletonGrain<long>, ITally
 {
     // The larger size in benchmarks/recipes.

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Coord.Clustering;
 using Orleans.Coord.Jute;
 using Orleans.LeaseProviders;
@@ -13,21 +15,45 @@ namespace Orleans.Hosting;
 public static class CoordRecipeExtensions
 {
     /// <summary>Keeps a grain active and at work, on one silo at a time. Call it in every silo.</summary>
-    /// <typeparam name="TGrain">The grain's class.</typeparam>
+    /// <typeparam name="TGrain">The grain's class, which has a <c>[GrainType]</c>.</typeparam>
     /// <param name="silo">The silo under construction.</param>
     /// <param name="key">The grain's key. With the default, callers reach it as <c>GetGrain&lt;T&gt;(0)</c> or
     /// <c>GetGrain&lt;T&gt;("0")</c>. Each key is a singleton of its own.</param>
-    public static ISiloBuilder AddCoordSingleton<TGrain>(this ISiloBuilder silo, string key = "0")
+    /// <param name="configure">Sets options; null for the defaults.</param>
+    public static ISiloBuilder AddCoordSingleton<TGrain>(
+        this ISiloBuilder silo, string key = "0", Action<CoordSingletonOptions>? configure = null)
         where TGrain : SingletonGrain
     {
-        ArgumentNullException.ThrowIfNull(silo);
         ArgumentException.ThrowIfNullOrWhiteSpace(key);
-        silo.Services.AddSingleton(new AddedSingleton(typeof(TGrain), key));
-        silo.Services.TryAddSingleton<SingletonKeeper>();
-        silo.Services.TryAddEnumerable(
-            ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SingletonKeeper>(
-                static provider => provider.GetRequiredService<SingletonKeeper>()));
+        return Add(silo, typeof(TGrain), key, configure);
+    }
+
+    /// <summary>
+    /// Keeps a grain active and at work for each key that is added with <see cref="CoordSingletonKeys"/>. The keys are
+    /// spread over the silos that call this.
+    /// </summary>
+    /// <typeparam name="TGrain">The grains' class, which has a <c>[GrainType]</c>.</typeparam>
+    /// <param name="silo">The silo under construction.</param>
+    /// <param name="configure">Sets options; null for the defaults.</param>
+    public static ISiloBuilder AddCoordSingletonPerKey<TGrain>(
+        this ISiloBuilder silo, Action<CoordSingletonOptions>? configure = null)
+        where TGrain : SingletonGrain
+    {
+        Add(silo, typeof(TGrain), key: null, configure).Services.AddCoordSingletonKeys();
         return silo;
+    }
+
+    /// <summary>Adds <see cref="CoordSingletonKeys"/> to an Orleans client, or to any other silo.</summary>
+    /// <param name="services">The application's services.</param>
+    public static IServiceCollection AddCoordSingletonKeys(this IServiceCollection services)
+    {
+        services.TryAddSingleton(static provider => new CoordSingletonKeys(
+            provider.GetApplicationSource(nameof(CoordSingletonKeys)),
+            provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId)
+        {
+            Keeper = provider.GetService<SingletonKeeper>,
+        });
+        return services;
     }
 
     /// <summary>
@@ -43,6 +69,20 @@ public static class CoordRecipeExtensions
             provider.GetApplicationSource(nameof(UseCoordLeaseProvider)).UsingReserve(ReserveLevel.Directory),
             $"{provider.GetServiceRoot()}/leases",
             provider.GetRequiredService<ILocalSiloDetails>().SiloAddress.ToParsableString()));
+        return silo;
+    }
+
+    private static ISiloBuilder Add(
+        ISiloBuilder silo, Type grain, string? key, Action<CoordSingletonOptions>? configure)
+    {
+        ArgumentNullException.ThrowIfNull(silo);
+        var options = new CoordSingletonOptions();
+        configure?.Invoke(options);
+        silo.Services.AddSingleton(new AddedSingleton(grain, key, options.Application));
+        silo.Services.TryAddSingleton<SingletonKeeper>();
+        silo.Services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SingletonKeeper>(
+                static provider => provider.GetRequiredService<SingletonKeeper>()));
         return silo;
     }
 }

@@ -41,11 +41,18 @@ public sealed class CoordElection : ICoordElection
         Path = Paths.Checked(path);
         ArgumentNullException.ThrowIfNull(candidate);
         _sessions = sessions;
-        _options = CoordLockOptions.ForCandidate(candidate, layout) with { AsksForPlace = place => _lastPlace = place };
+        _options = CoordLockOptions.ForCandidate(candidate, layout) with
+        {
+            AsksForPlace = place => _lastPlace = place,
+            HasPlace = () => HasPlace?.Invoke(),
+        };
     }
 
     /// <summary>The znode whose children are the candidates.</summary>
     public string Path { get; }
+
+    /// <inheritdoc cref="CoordLockOptions.HasPlace"/>
+    internal Action? HasPlace { get; init; }
 
     /// <summary>Stands for election and waits until elected. Disposing the handle resigns.</summary>
     /// <param name="timeout">How long to wait; null for no limit.</param>

@@ -4,6 +4,7 @@ using Orleans.Coord.Recipes;
 namespace ClusterDuties;
 
 /// <summary>Counts on one silo at a time, without any caller.</summary>
+[GrainType("counter")]
 public sealed class Counter : SingletonGrain<Progress>
 {
     /// <inheritdoc/>

@@ -24,6 +24,7 @@ public sealed record ImportState(long Position, long Token)
 }
 
 /// <inheritdoc cref="IImporter"/>
+[GrainType("importer")]
 public sealed class Importer : SingletonGrain<ImportState>, IImporter
 {
     private ImportState _stored = new();

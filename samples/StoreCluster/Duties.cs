@@ -6,6 +6,7 @@ using Orleans.Coord.Recipes;
 namespace StoreCluster;
 
 /// <summary>Counts on one silo at a time.</summary>
+[GrainType("counter")]
 public sealed class Counter : SingletonGrain<Progress>
 {
     /// <inheritdoc/>

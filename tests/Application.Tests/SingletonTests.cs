@@ -56,6 +56,7 @@ public sealed class FeedRuns
     public Func<SiloAddress, bool> FailsOn { get; set; } = static _ => false;
 }
 
+[GrainType("feed")]
 public sealed class FeedGrain(FeedRuns runs) : SingletonGrain<FeedState>, IFeedGrain
 {
     private TaskCompletionSource _end = new();
@@ -91,6 +92,7 @@ public sealed class FeedGrain(FeedRuns runs) : SingletonGrain<FeedState>, IFeedG
     }
 }
 
+[GrainType("unmarked")]
 public sealed class UnmarkedGrain : SingletonGrain<Unmarked>
 {
     protected override Task RunAsync(CoordHandle hold, CancellationToken lost) => WriteStateAsync(lost);
@@ -151,6 +153,13 @@ public sealed class SingletonTests : TwoSilos
         SiloAddress first = _runs.Begun.Last();
         SiloAddress third = (await Cluster.StartAdditionalSiloAsync()).SiloAddress;
         await Cluster.WaitForLivenessToStabilizeAsync();
+        await using CoordClient client = await Server.ConnectAsync(Patient);
+        string hosts = $"/orleans/{Cluster.Options.ServiceId}/singletons/hosts/{Cluster.Options.ClusterId}";
+        await Eventually.TrueAsync(
+            async () => await client.ExistsAsync(hosts) is { NumChildren: 3 }, "the third silo takes singletons");
+
+        // A silo's only singleton has no reason to move.
+        Assert.Equal(first, Assert.Single(_runs.Begun));
         int before = _runs.Begun.Count;
         _runs.FailsOn = silo => !silo.Equals(third);
         await Feed.EndRunAsync();

@@ -161,6 +161,29 @@ public sealed class StateShapeTests(TwoSilos silos) : IClassFixture<TwoSilos>
         }
     }
 
+    [Fact]
+    public void A_state_is_read_after_its_classes_were_renamed_or_moved()
+    {
+        var state = new Shelf
+        {
+            Price = 0.1234567890123456789012345678m,
+            Boxes = [new() { Label = "2020-01-01T00:00:00+02:00" }],
+            ByName = { ["a"] = [new() { Label = "b" }] },
+            Thing = new Lamp { Watts = 40 },
+        };
+        string json = Services.GetRequiredService<IGrainStorageSerializer>().Serialize(state).ToString();
+        string moved = json.Replace("Application.Tests", "Old").Replace("Shelf", "Rack").Replace("Box,", "Crate,");
+        Assert.Equivalent(RoundTrip(state), Decode(moved), strict: true);
+        Assert.IsType<Lamp>(Decode(moved).Thing);
+
+        // As a plain Thing it would lose its watts.
+        Exception doubt = Assert.Throws<InvalidOperationException>(() => Decode(moved.Replace("Lamp", "Light")));
+        Assert.Contains("Old.Light", doubt.Message, StringComparison.Ordinal);
+
+        Shelf Decode(string stored) =>
+            (Shelf)Call<Shelf>("Decode", (ReadOnlyMemory<byte>)Encoding.UTF8.GetBytes(stored), Services);
+    }
+
     // The codec is internal, and a run of a singleton for each shape would take minutes.
     private static object Call<T>(string method, object argument, IServiceProvider services)
     {

@@ -10,14 +10,15 @@ public class TwoSilos : IAsyncLifetime
 
     public InProcessTestCluster Cluster { get; private set; } = null!;
 
+    public static void Patient(CoordClientOptions options) => options.SessionTimeout = TimeSpan.FromSeconds(40);
+
     public virtual async Task InitializeAsync()
     {
         Server = await CoordTestServer.StartAsync();
         var builder = new InProcessTestClusterBuilder(2);
         builder.ConfigureSilo((_, silo) =>
         {
-            silo.Services.AddSingleton(_ => Server.CreateDataSource(
-                static options => options.SessionTimeout = TimeSpan.FromSeconds(40)));
+            silo.Services.AddSingleton(_ => Server.CreateDataSource(Patient));
             silo.Configure<SiloMessagingOptions>(static options => options.ResponseTimeout = Eventually.Patience);
             silo.AddCoordGrainStorageAsDefault(coord => coord.ConnectionString = Server.ConnectionString);
             Configure(silo);

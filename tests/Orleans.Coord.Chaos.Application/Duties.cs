@@ -78,6 +78,7 @@ public sealed class Visitor([PersistentState("visit")] IPersistentState<Progress
     }
 }
 
+[GrainType("importer")]
 public sealed class Importer : SingletonGrain<Progress>
 {
     protected override async Task RunAsync(CoordHandle hold, CancellationToken lost)

@@ -4,6 +4,7 @@ using Orleans.Hosting;
 namespace Orleans.Coord.Clustering.Tests.Examples;
 
 // The examples of docs/recipes that need Orleans, word for word. A test compares the two.
+[GrainType("importer")]
 public sealed class Importer : SingletonGrain<ImportState>
 {
     protected override async Task RunAsync(CoordHandle hold, CancellationToken lost)
@@ -23,12 +24,25 @@ public sealed class ImportState
     public long Position { get; set; }
 }
 
+[GrainType("poller")]
+public sealed class Poller : SingletonGrain
+{
+    protected override Task RunAsync(CoordHandle hold, CancellationToken lost) => Task.Delay(Timeout.Infinite, lost);
+}
+
 public sealed class Printing : Grain
 {
     public static void Configure(ISiloBuilder silo)
     {
         silo.AddCoordSingleton<Importer>();
+        silo.AddCoordSingletonPerKey<Poller>();
         AddStreams(silo);
+    }
+
+    public static async Task ServeAsync(CoordSingletonKeys keys)
+    {
+        await keys.AddAsync("poller", "acme");                       // false if it was there
+        await keys.RemoveAsync("poller", "acme", keepState: false);  // returns when its work has stopped
     }
 
     public static void AddStreams(ISiloBuilder silo)

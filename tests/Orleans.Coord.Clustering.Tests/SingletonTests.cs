@@ -35,6 +35,7 @@ public sealed class Tally
     public int Count { get; set; }
 }
 
+[GrainType("tally")]
 public sealed class TallyGrain(ConcurrentQueue<Term> terms, CoordDataSource source) : SingletonGrain<Tally>, ITallyGrain
 {
     private TaskCompletionSource _failure = new();

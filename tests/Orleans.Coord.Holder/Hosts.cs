@@ -116,6 +116,7 @@ internal static class Hosts
 }
 
 /// <summary>Holds its own lock and a grain's lock, and prints a beat every tenth of a second.</summary>
+[GrainType("singleton")]
 public sealed class Singleton : SingletonGrain
 {
     protected override async Task RunAsync(CoordHandle hold, CancellationToken lost)

@@ -50,6 +50,8 @@ def unpack():
 
 
 def follow_the_changelog():
+    edit("samples/**/*.cs", r"public sealed class (\w+) : SingletonGrain",
+         lambda found: f'[GrainType("{found[1].lower()}")]\n{found[0]}')
     edit("samples/OrleansClient/*.cs", r"UseFileClustering\([^)]*\)",
          'UseCoordCluster(Environment.GetEnvironmentVariable("MEMBERS")!, "data/ensemble.key")')
     edit("samples/OrleansClient/*.csproj", r"client-sdk/Orleans\.Coord\.Client\.Grains/[^\"]*",

@@ -10,6 +10,8 @@ internal sealed record SingletonPaths(string Root)
     /// <summary>Has a child for each cluster, whose children are the silos that take singletons.</summary>
     public string Hosts => Root + "/hosts";
 
+    public static SingletonPaths Of(string serviceId) => new($"/orleans/{serviceId}/singletons");
+
     /// <summary>The znode that names the class's application.</summary>
     public string ClassOf(string type) => $"{Classes}/{ZnodeName.Escaped(type)}";
 

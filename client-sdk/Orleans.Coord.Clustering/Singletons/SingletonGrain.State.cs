@@ -26,23 +26,20 @@ public abstract class SingletonGrain<TState> : SingletonGrain
     /// read back as it is.</exception>
     /// <exception cref="CoordException">The lock was lost meanwhile, or the servers refuse or do not
     /// answer.</exception>
+    /// <exception cref="OperationCanceledException">The singleton's key was removed.</exception>
     protected Task WriteStateAsync(CancellationToken cancellationToken = default)
     {
         CoordHandle hold = Hold ?? throw new InvalidOperationException(
             $"This activation of {this.GetGrainId()} does not hold its lock, so it cannot write its state.");
-        return hold.CreateGuardedTransaction()
-            .Set(Keeper.PathOf(this.GetGrainId()), Codec.Encode(State))
-            .CommitAsync(cancellationToken);
+        return Term!.WriteStateAsync(hold, Codec.Encode(State), cancellationToken);
     }
 
     internal static void CheckState(Type grain, IServiceProvider services) =>
         new SingletonStateCodec<TState>(grain, services).Encode(new());
 
-    // The session that got the lock has seen all writes of earlier holders. If it is lost, nothing can be written.
-    private protected override async Task PrepareAsync(CancellationToken lost)
+    private protected override async Task PrepareAsync(CoordHandle hold, CancellationToken lost)
     {
-        ZnodeData? stored =
-            await Keeper.Source.CreateValue(Keeper.PathOf(this.GetGrainId())).GetAsync(lost).ConfigureAwait(true);
-        State = stored is null || stored.Data.IsEmpty ? new() : Codec.Decode(stored.Data) ?? new();
+        ReadOnlyMemory<byte> stored = await Term!.ReadStateAsync(hold, lost).ConfigureAwait(true);
+        State = stored.IsEmpty ? new() : Codec.Decode(stored) ?? new();
     }
 }

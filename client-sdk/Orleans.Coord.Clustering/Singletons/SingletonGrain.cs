@@ -1,10 +1,11 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
+using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
+using Orleans.Placement;
 using Orleans.Runtime.Placement;
 
 namespace Orleans.Coord.Clustering;
@@ -14,32 +15,38 @@ namespace Orleans.Coord.Clustering;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface ISingletonGrain : IGrain
 {
-    /// <summary>Makes the activation ask for its lock, unless it does already.</summary>
+    /// <summary>Makes the activation ask for its lock, unless it does already. Ends when it has asked.</summary>
     [Alias("Wake")]
     [AlwaysInterleave]
     Task WakeAsync();
 }
 
 /// <summary>
-/// A grain that is always active, and works on one silo at a time. Add it with <c>AddCoordSingleton</c>. Orleans may
-/// activate any grain twice, so the work runs only while its activation holds a lock. It is an ordinary grain
-/// otherwise, and may have interfaces of its own.
+/// A grain that is always active, and works on one silo at a time. Give it a <c>[GrainType]</c>, and add it with
+/// <c>AddCoordSingleton</c> or <c>AddCoordSingletonPerKey</c>. Orleans may activate any grain twice, so the work runs
+/// only while its activation holds a lock. It is an ordinary grain otherwise, and may have interfaces of its own.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and ends with the activation")]
-public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycleParticipant<IGrainLifecycle>
+[Immovable]
+public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecycleParticipant<IGrainLifecycle>
 {
-    private readonly CancellationTokenSource _deactivating = new();
     private TaskCompletionSource<CoordHandle> _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private Task? _run;
-    private bool _hasFailed;
+    private Task _run = Task.CompletedTask;
+    private int _waiters;
+    private bool _isDeactivating;
 
     /// <summary>The lock, while this activation holds it and works; null otherwise.</summary>
     protected CoordHandle? Hold =>
         _held.Task is { IsCompletedSuccessfully: true } held && held.Result.IsHeld ? held.Result : null;
 
-    private protected SingletonKeeper Keeper =>
-        ServiceProvider.GetService<SingletonKeeper>() is { } keeper && keeper.Keeps(this.GetGrainId())
-            ? keeper
+    /// <summary>The newest term; null before the first.</summary>
+    private protected SingletonTerm? Term { get; private set; }
+
+    private string Key => this.GetGrainId().Key.ToString() ?? "";
+
+    private SingletonClass Class =>
+        ServiceProvider.GetService<SingletonKeeper>()?.ClassOf(this.GetGrainId().Type.ToString()!) is { } kind
+        && kind.MayHave(Key)
+            ? kind
             : throw new InvalidOperationException(
                 $"{this.GetGrainId()} is not a singleton of this silo. Call AddCoordSingleton<{GetType().Name}>() in "
                 + "every silo, and call the grain with the key that it has there (0 by default).");
@@ -47,17 +54,29 @@ public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycl
     Task ISingletonGrain.WakeAsync()
     {
         Wake();
-        return Task.CompletedTask;
+        return Term?.Asked ?? Task.CompletedTask;
     }
 
     void ILifecycleParticipant<IGrainLifecycle>.Participate(IGrainLifecycle lifecycle) => lifecycle.Subscribe(
         nameof(SingletonGrain),
         GrainLifecycleStage.Last,
-        _ => Task.FromResult(Keeper),
+        _ => Task.FromResult(Class),
         async limit =>
         {
-            await _deactivating.CancelAsync().ConfigureAwait(true);
-            await (_run ?? Task.CompletedTask).WaitAsync(limit).ConfigureAwait(true);
+            _isDeactivating = true;
+            if (!_run.IsCompleted)
+            {
+                _ = TokenThreads.CancelAsync(Term!.Stop);
+            }
+
+            try
+            {
+                await _run.WaitAsync(limit).ConfigureAwait(true);
+            }
+            finally
+            {
+                ServiceProvider.GetService<SingletonKeeper>()?.Deactivated(this.GetGrainId());
+            }
         });
 
     /// <summary>
@@ -66,8 +85,8 @@ public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycl
     /// and the grain moves to another silo, which tries first.
     /// </summary>
     /// <param name="hold">The lock. Pass its fencing token with every write to another store.</param>
-    /// <param name="lost">Cancelled when the lock is lost, before another activation can have it, and when the grain or
-    /// its silo stops. Return at once then.</param>
+    /// <param name="lost">Cancelled when the lock is lost, before another activation can have it, and when the grain
+    /// moves, its silo stops or its key is removed. Return at once then.</param>
     protected abstract Task RunAsync(CoordHandle hold, CancellationToken lost);
 
     /// <summary>
@@ -76,117 +95,132 @@ public abstract partial class SingletonGrain : Grain, ISingletonGrain, ILifecycl
     /// </summary>
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="OperationCanceledException">The activation ends. Call the grain again.</exception>
+    /// <exception cref="KeyNotFoundException">The grain's key was not added, or was removed.</exception>
     protected async Task<CoordHandle> WaitForHoldAsync(CancellationToken cancellationToken = default)
     {
         Wake();
-        return await _held.Task.WaitAsync(cancellationToken).ConfigureAwait(true);
+        if (_run.IsCompleted)
+        {
+            throw Ends();
+        }
+
+        _waiters++;
+        try
+        {
+            return await _held.Task.WaitAsync(cancellationToken).ConfigureAwait(true);
+        }
+        finally
+        {
+            _waiters--;
+        }
     }
 
     /// <summary>Runs after each grant of the lock, before the work.</summary>
-    private protected virtual Task PrepareAsync(CancellationToken lost) => Task.CompletedTask;
+    private protected virtual Task PrepareAsync(CoordHandle hold, CancellationToken lost) => Task.CompletedTask;
 
     // Not at activation, because the work must not begin before OnActivateAsync has ended.
     private void Wake()
     {
-        if (_run is null)
+        if (_run.IsCompleted && !_isDeactivating)
         {
             DelayDeactivation(TimeSpan.FromDays(36_500));
-            _run = KeepRunningAsync();
-            Keeper.Track(_run);
+            SingletonClass kind = Class;
+            Term = new(kind, Key, Migrate) { IsFirst = Term is null };
+            _run = RunTermsAsync(kind);
+            kind.Keeper.Track(_run);
         }
     }
 
-    private async Task KeepRunningAsync()
+    // A silo wakes the grain for each term, a few grains at a time. Only callers that wait make it ask by itself.
+    private async Task RunTermsAsync(SingletonClass kind)
     {
         // The work is no part of the call that woke the grain.
         await Task.Yield();
         RequestContext.Clear();
         Activity.Current = null;
-        SingletonKeeper keeper = Keeper;
-        TimeProvider clock = keeper.Source.Options.TimeProvider;
-        ILogger log = ServiceProvider.GetRequiredService<ILoggerFactory>().CreateLogger(GetType());
-        GrainId id = this.GetGrainId();
-        CoordElection election = keeper.ElectionOf(id);
-        using var stop = CancellationTokenSource.CreateLinkedTokenSource(_deactivating.Token, keeper.Stopping);
-        SingletonBackoff backoff = keeper.BackoffOf(id);
         while (true)
         {
-            await Task.Delay(backoff.Remaining, clock, stop.Token).ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-            if (stop.IsCancellationRequested)
+            SingletonTerm term = Term!;
+            await term.RunAsync((hold, lost) => WorkAsync(kind, hold, lost)).ConfigureAwait(true);
+            bool isStopping = _isDeactivating || kind.Keeper.Stopping.IsCancellationRequested;
+            if (isStopping || term.WasRemoved || !term.WasGranted)
             {
-                break;
+                // Until this activation is gone, the other silos' calls would come here, where the work cannot run.
+                DeactivateOnIdle();
             }
 
-            _hasFailed = false;
-            long began = clock.GetTimestamp();
-            try
+            if (_waiters == 0)
             {
-                await election.RunAsync((hold, lost) => WorkAsync(hold, log, lost), stop.Token).ConfigureAwait(true);
-            }
-            catch (Exception e)
-            {
-                // Whatever it is, the loop must go on. Nobody would wake this activation again.
-                LogNoLock(log, stop.IsCancellationRequested ? LogLevel.Debug : LogLevel.Warning, id, e);
-                _hasFailed = true;
+                return;
             }
 
-            backoff.RunEnded(began);
-            if (_hasFailed && !stop.IsCancellationRequested && keeper.NextSiloOf(id) is { } next)
+            if (isStopping || term is { WasRemoved: true, WasGranted: false })
             {
-                // The cause may be on this silo. The loop goes on until the grain has left, for the calls that wait.
-                RequestContext.Set(IPlacementDirector.PlacementHintKey, next);
-                MigrateOnIdle();
-                RequestContext.Clear();
+                NextHold().SetException(isStopping
+                    ? Ends()
+                    : new KeyNotFoundException(
+                        $"The singleton '{kind.Name}' has no key '{Key}'. Add it with CoordSingletonKeys.AddAsync."));
+                return;
             }
-        }
 
-        _held.TrySetCanceled(stop.Token);
-        if (!_deactivating.IsCancellationRequested)
-        {
-            // The silo stops. Until this activation is gone, the other silos' calls would come here.
-            DeactivateOnIdle();
+            Term = new(kind, Key, Migrate);
         }
     }
 
-    private async Task WorkAsync(CoordHandle hold, ILogger log, CancellationToken lost)
+    private async Task WorkAsync(SingletonClass kind, CoordHandle hold, CancellationToken lost)
     {
         GrainId id = this.GetGrainId();
+        ILogger log = ServiceProvider.GetRequiredService<ILoggerFactory>().CreateLogger(GetType());
         try
         {
-            await PrepareAsync(lost).ConfigureAwait(true);
+            await PrepareAsync(hold, lost).ConfigureAwait(true);
+            lost.ThrowIfCancellationRequested();
             _held.SetResult(hold);
-            LogWorks(log, id, hold.FencingToken);
+            SingletonLog.Works(log, kind.IsKeyed ? LogLevel.Debug : LogLevel.Information, id, hold.FencingToken);
             await RunAsync(hold, lost).ConfigureAwait(true);
         }
         catch (Exception e) when (!hold.IsHeld)
         {
-            LogLost(log, id, e is OperationCanceledException ? null : e);
+            Exception? error = e is OperationCanceledException ? null : e;
+            LogLevel level = kind.LevelOf("lost", error, LogLevel.Warning);
+            SingletonLog.Lost(log, level, id, error);
         }
-        catch (OperationCanceledException) when (lost.IsCancellationRequested)
+        catch (OperationCanceledException) when (lost.IsCancellationRequested || Term!.WasRemoved)
         {
-            // The grain or its silo stops.
+            // The grain or its silo stops, or the key was removed.
         }
         catch (Exception e)
         {
-            LogFailed(log, id, e);
-            _hasFailed = true;
+            Term!.MoveOn();
+            LogLevel level = kind.LevelOf("failed", e, LogLevel.Error);
+            SingletonLog.Failed(log, level, id, e);
         }
         finally
         {
-            _held = _held.Task.IsCompleted ? new(TaskCreationOptions.RunContinuationsAsynchronously) : _held;
+            if (_held.Task.IsCompleted)
+            {
+                NextHold();
+            }
+
+            if (kind.Keeper.Stopping.IsCancellationRequested)
+            {
+                // The next silo wakes the grain as soon as the lock is free, and must not find this activation.
+                DeactivateOnIdle();
+            }
         }
     }
 
-    [LoggerMessage(640, LogLevel.Information, "The singleton {Grain} works on this silo, fencing token {Token}")]
-    private static partial void LogWorks(ILogger logger, GrainId grain, long token);
+    private OperationCanceledException Ends() => new($"This activation of {this.GetGrainId()} ends. Call it again.");
 
-    [LoggerMessage(641, LogLevel.Warning, "The singleton {Grain} has lost its lock. It asks for it again")]
-    private static partial void LogLost(ILogger logger, GrainId grain, Exception? error);
+    // Returns the source that callers have waited for so far.
+    private TaskCompletionSource<CoordHandle> NextHold() =>
+        Interlocked.Exchange(ref _held, new(TaskCreationOptions.RunContinuationsAsynchronously));
 
-    [LoggerMessage(642, LogLevel.Error, "The singleton {Grain} failed. It runs again, on another silo if it can")]
-    private static partial void LogFailed(ILogger logger, GrainId grain, Exception error);
-
-    [LoggerMessage(EventId = 643, Message = "The singleton {Grain} could not get or release its lock")]
-    private static partial void LogNoLock(ILogger logger, LogLevel level, GrainId grain, Exception error);
+    // The grain keeps its lock until it has left, for the calls that are under way.
+    private void Migrate(string silo) => GrainContext.Scheduler.QueueAction(() =>
+    {
+        RequestContext.Set(IPlacementDirector.PlacementHintKey, SiloAddress.FromParsableString(silo));
+        MigrateOnIdle();
+        RequestContext.Clear();
+    });
 }

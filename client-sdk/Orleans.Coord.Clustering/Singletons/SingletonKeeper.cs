@@ -1,85 +1,124 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Coord.Client;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Recipes;
 using Orleans.Metadata;
+using Orleans.Runtime.Placement;
 
 namespace Orleans.Coord.Clustering;
 
-/// <summary>What <c>AddCoordSingleton</c> was called with.</summary>
-internal sealed record AddedSingleton(Type Class, string Key);
+/// <summary>What <c>AddCoordSingleton</c> was called with. The key is null if keys are added at run time.</summary>
+internal sealed record AddedSingleton(Type Class, string? Key, string? Application);
 
 /// <summary>
-/// Keeps the singletons active. Each silo watches their locks, and calls a grain while nobody holds its lock. Orleans
-/// then finds the activation or makes one. When the silo stops, this ends the work of its own activations first, while
-/// their sessions can still release the locks.
+/// A silo's part in keeping the singletons at work. Once the application has started, the silo joins the hosts, and
+/// gets its share of the singletons. When it stops, it ends their work first, while its session can still release the
+/// locks.
 /// </summary>
-internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifecycle>, IDisposable
+internal sealed class SingletonKeeper : ILifecycleParticipant<ISiloLifecycle>, IDisposable
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(250);
-
-    // A call to a dead silo is not answered until the cluster knows. The next call may find another silo before that.
-    private static readonly TimeSpan CallPatience = TimeSpan.FromSeconds(1);
+    // A silo must also start while the servers are away.
+    private static readonly TimeSpan LongestStart = TimeSpan.FromSeconds(5);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly ConcurrentDictionary<Task, bool> _running = new();
-    private readonly Dictionary<GrainId, SingletonBackoff> _grains;
-    private readonly IClusterMembershipService _membership;
-    private readonly IClusterManifestProvider _manifests;
-    private readonly SiloAddress _self;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<GrainId, (SingletonTerm Term, SingletonWatch Watch)> _active = [];
+    private readonly Dictionary<string, SingletonClass> _classes;
     private readonly IGrainFactory _factory;
-    private readonly ILogger _log;
-    private readonly string _root;
-    private readonly string _silo;
+    private readonly IHostApplicationLifetime _lifetime;
+    private readonly string _hostsPath;
 
     public SingletonKeeper(
         IEnumerable<AddedSingleton> added, GrainTypeResolver types, IGrainFactory factory, ILocalSiloDetails silo,
-        IClusterMembershipService membership, IClusterManifestProvider manifests, IServiceProvider services,
-        ILogger<SingletonKeeper> log)
+        IHostApplicationLifetime lifetime, IServiceProvider services, ILogger<SingletonKeeper> log)
     {
-        (_membership, _manifests, _self) = (membership, manifests, silo.SiloAddress);
-        (_factory, _log, _silo) = (factory, log, silo.SiloAddress.ToParsableString());
-        _root = $"{services.GetServiceRoot()}/singletons";
-        Source = services.GetApplicationSource("AddCoordSingleton");
-        _grains = added.Select(one => GrainId.Create(types.GetGrainType(one.Class), one.Key)).Distinct()
-            .ToDictionary(static grain => grain, _ => new SingletonBackoff(Source.Options.TimeProvider));
+        (_factory, _lifetime, Log) = (factory, lifetime, log);
+        Silo = silo.SiloAddress.ToParsableString();
         Stopping = _stop.Token;
-        foreach (AddedSingleton one in added)
-        {
-            CheckState(one.Class, services);
-        }
+        Source = services.GetApplicationSource("AddCoordSingleton");
+        Acl = Source.Options.AclOfStates();
+        Causes = new(Clock);
+        ClusterOptions cluster = services.GetRequiredService<IOptions<ClusterOptions>>().Value;
+        Paths = SingletonPaths.Of(cluster.ServiceId);
+
+        // Two clusters of one service share the locks, but a grain cannot move from one to the other.
+        _hostsPath = $"{Paths.Hosts}/{ZnodeName.From(cluster.ClusterId)}";
+
+        // Applications that have not named their service all have one of Orleans' two defaults.
+        string application = cluster.ServiceId is ClusterOptions.DefaultServiceId or "dev"
+            ? WorkOwner.ApplicationOf(services)
+            : cluster.ServiceId;
+        _classes = added.GroupBy(static one => one.Class)
+            .Select(calls => Checked([.. calls], types.GetGrainType(calls.Key).ToString()!, application, services))
+            .ToDictionary(static one => one.Name);
     }
 
+    /// <summary>The application's sessions, which claim no reserve.</summary>
     public CoordDataSource Source { get; }
+
+    public TimeProvider Clock => Source.Options.TimeProvider;
+
+    public SingletonPaths Paths { get; }
+
+    /// <summary>Who may use the states.</summary>
+    public IReadOnlyList<Acl> Acl { get; }
+
+    /// <summary>This silo's name among the hosts, and in the locks.</summary>
+    public string Silo { get; }
+
+    public ILogger Log { get; }
+
+    public CauseLog Causes { get; }
 
     /// <summary>Cancelled when the silo begins to stop.</summary>
     public CancellationToken Stopping { get; }
 
-    public bool Keeps(GrainId grain) => _grains.ContainsKey(grain);
-
-    public SingletonBackoff BackoffOf(GrainId grain) => _grains[grain];
-
     /// <summary>
-    /// The silo that tries a singleton after this one; null if no other has its class. All silos see the same ring, so
-    /// each gets its turn.
+    /// Whether this silo runs more than one singleton. If not, a move would interrupt the work and even out nothing.
     /// </summary>
-    public SiloAddress? NextSiloOf(GrainId grain) => _manifests.Current.Silos
-        .Where(silo => !silo.Key.Equals(_self) && silo.Value.Grains.ContainsKey(grain.Type)
-            && _membership.CurrentSnapshot.GetSiloStatus(silo.Key) == SiloStatus.Active)
-        .Select(static silo => silo.Key)
-        .OrderBy(silo => silo.CompareTo(_self) < 0).ThenBy(static silo => silo).FirstOrDefault();
-
-    /// <summary>The znode with a singleton's state.</summary>
-    public string PathOf(GrainId grain) => $"{_root}/{GrainNames.NameOf(grain)}";
-
-    // The holder's guarded writes use this source too. So its state, which is the lock's parent, passes a full tree.
-    public CoordElection ElectionOf(GrainId grain)
+    public bool RunsSeveral
     {
-        string path = $"{PathOf(grain)}/lock";
-        return Source.UsingReserve(ReserveLevel.Cluster, path).CreateElection(path, _silo);
+        get
+        {
+            lock (_gate)
+            {
+                return _active.Count > 1;
+            }
+        }
     }
+
+    /// <summary>Notes the newest term of an activation on this silo.</summary>
+    public void Began(GrainId grain, SingletonTerm term, SingletonWatch watch)
+    {
+        lock (_gate)
+        {
+            _active[grain] = (term, watch);
+            if (_active.Count == 2)
+            {
+                // The other one may have stayed only because it was alone.
+                _active.Values.ToList().ForEach(static one => one.Watch.Signal());
+            }
+        }
+    }
+
+    public void Deactivated(GrainId grain)
+    {
+        lock (_gate)
+        {
+            _active.Remove(grain);
+        }
+    }
+
+    /// <summary>The class with that grain type; null if this silo has not added it.</summary>
+    public SingletonClass? ClassOf(string name) => _classes.GetValueOrDefault(name);
 
     /// <summary>Makes the silo's stop wait for a task that ends with <see cref="Stopping"/>.</summary>
     public void Track(Task task)
@@ -88,27 +127,19 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
         _ = task.ContinueWith(ended => _running.TryRemove(ended, out _), TaskScheduler.Default);
     }
 
-    public void Participate(ISiloLifecycle lifecycle) => lifecycle.Subscribe(
-        nameof(SingletonKeeper),
-        // Stages stop in reverse, so the singletons hand over while all else in this silo still works.
-        ServiceLifecycleStage.Active + 1,
-        _ =>
-        {
-            foreach (GrainId grain in _grains.Keys)
-            {
-                Track(Task.Run(() => KeepAsync(grain), CancellationToken.None));
-            }
+    /// <summary>Makes a singleton ask for its lock. If it has no activation, Orleans makes one on that silo.</summary>
+    public async Task WakeAsync(GrainId grain, string silo)
+    {
+        RequestContext.Set(IPlacementDirector.PlacementHintKey, SiloAddress.FromParsableString(silo));
+        await _factory.GetGrain<ISingletonGrain>(grain).WakeAsync().ConfigureAwait(false);
+    }
 
-            return Task.CompletedTask;
-        },
-        async limit =>
-        {
-            await _stop.CancelAsync().ConfigureAwait(false);
-            await Task.WhenAll(_running.Keys).WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        });
+    // Stages stop in reverse, so the singletons hand over while all else in this silo still works.
+    public void Participate(ISiloLifecycle lifecycle) =>
+        lifecycle.Subscribe(nameof(SingletonKeeper), ServiceLifecycleStage.Active + 1, StartAsync, StopAsync);
 
-    // A silo that is disposed without a stop must end the loops too.
-    public void Dispose() => _ = _stop.CancelAsync();
+    // A silo that is disposed without a stop must end the work too.
+    public void Dispose() => Cancel();
 
     // Orleans' serializer writes any type, but reads only those that it knows. That must show at the silo's start, and
     // not at the first hand-over.
@@ -124,50 +155,105 @@ internal sealed partial class SingletonKeeper : ILifecycleParticipant<ISiloLifec
         }
     }
 
-    private async Task KeepAsync(GrainId grain)
+    private SingletonClass Checked(AddedSingleton[] calls, string name, string application, IServiceProvider services)
     {
-        CoordElection election = ElectionOf(grain);
-        string? logged = null;
-        while (!Stopping.IsCancellationRequested)
+        Type grain = calls[0].Class;
+        if (!grain.GetCustomAttributes(inherit: false).OfType<IGrainTypeProviderAttribute>().Any())
         {
-            try
-            {
-                await foreach (LockContender? holder in election.WatchLeaderAsync(Stopping).ConfigureAwait(false))
-                {
-                    if (holder is null)
-                    {
-                        await WakeAsync(grain).ConfigureAwait(false);
-                        break;
-                    }
+            throw new InvalidOperationException(
+                $"The singleton {grain.Name} needs a name that outlives its class. Give the class the attribute "
+                + $"[GrainType(\"{name}\")]. With that name it keeps the lock and the state that it has had so far.");
+        }
 
-                    logged = null;
+        string[] keys = [.. calls.Select(static call => call.Key).OfType<string>().Distinct()];
+        if (keys.Length > 0 && Array.Exists(calls, static call => call.Key is null))
+        {
+            throw new InvalidOperationException(
+                $"The singleton {grain.Name} has fixed keys and keys that are added at run time. Remove its calls of "
+                + "AddCoordSingleton, and add those keys with CoordSingletonKeys. They keep their states.");
+        }
+
+        CheckState(grain, services);
+        string? named = calls.Select(static call => call.Application).LastOrDefault(id => !string.IsNullOrEmpty(id));
+        return new(this, name, keys, named ?? application);
+    }
+
+    private async Task StartAsync(CancellationToken cancellationToken)
+    {
+        Task<Exception?> claimed = Task.Run(ClaimAsync, CancellationToken.None);
+        await ((Task)claimed).WaitAsync(LongestStart, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (claimed is { IsCompletedSuccessfully: true, Result: { } refusal })
+        {
+            throw refusal;
+        }
+
+        Track(Task.Run(() => PlanAsync(claimed), CancellationToken.None));
+    }
+
+    private async Task StopAsync(CancellationToken limit)
+    {
+        Cancel();
+        await Task.WhenAll(_running.Keys).WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
+    private void Cancel()
+    {
+        // A term that begins after the first line sees the stop by itself.
+        _ = _stop.CancelAsync();
+        CancellationTokenSource[] terms;
+        lock (_gate)
+        {
+            terms = [.. _active.Values.Select(static one => one.Term.Stop)];
+        }
+
+        _ = TokenThreads.CancelAsync(terms);
+    }
+
+    // Returns the refusal if another application has one of the names.
+    private async Task<Exception?> ClaimAsync()
+    {
+        foreach (SingletonClass one in _classes.Values)
+        {
+            while (true)
+            {
+                try
+                {
+                    await one.ClaimAsync().WaitAsync(Stopping).ConfigureAwait(false);
+                    break;
+                }
+                catch (CoordException e)
+                {
+                    one.LogNoLock(one.Name, e);
+                    await Task.Delay(Refusals.Pause, Clock, Stopping).ConfigureAwait(false);
+                }
+                catch (InvalidOperationException e) when (e is not ObjectDisposedException)
+                {
+                    return e;
                 }
             }
-            catch (Exception e) when (!Stopping.IsCancellationRequested)
-            {
-                LogNotWoken(e.GetType().Name == logged ? LogLevel.Debug : LogLevel.Warning, grain, e);
-                logged = e.GetType().Name;
-            }
-            catch (Exception) when (Stopping.IsCancellationRequested)
-            {
-                return;
-            }
-
-            await Task.Delay(Pause, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+
+        return null;
     }
 
-    private async Task WakeAsync(GrainId grain)
+    private async Task PlanAsync(Task<Exception?> claimed)
     {
-        Task call = _factory.GetGrain<ISingletonGrain>(grain).WakeAsync();
-        call.Ignore();
-        await call.WaitAsync(CallPatience, Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (call.IsCompleted)
+        if (await claimed.ConfigureAwait(false) is { } refusal)
         {
-            await call.ConfigureAwait(false);
+            SingletonLog.Refused(Log, refusal);
+            _lifetime.StopApplication();
+            return;
         }
-    }
 
-    [LoggerMessage(EventId = 644, Message = "Could not activate the singleton {Grain}. This silo keeps trying")]
-    private partial void LogNotWoken(LogLevel level, GrainId grain, Exception error);
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        using CancellationTokenRegistration start = _lifetime.ApplicationStarted.Register(started.SetResult);
+        await started.Task.WaitAsync(Stopping).ConfigureAwait(false);
+        Dictionary<WorkKind, (SingletonClass Class, string? Key)> kinds = _classes.Values
+            .SelectMany(static one => one.Kinds, static (one, kind) => (kind.Kind, Work: (one, kind.Key)))
+            .ToDictionary(static pair => pair.Kind, static pair => pair.Work);
+        CoordDataSource withReserve = Source.UsingReserve(ReserveLevel.Cluster, _hostsPath);
+        await new WorkPlanner(withReserve, _hostsPath, Silo, [.. kinds.Keys], Log)
+            .RunAsync((kind, plan) => kinds[kind].Class.Adopt(kinds[kind].Key, plan), Stopping).ConfigureAwait(false);
+    }
 }

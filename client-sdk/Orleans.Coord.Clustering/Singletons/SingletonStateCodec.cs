@@ -71,7 +71,7 @@ internal sealed class SingletonStateCodec<TState>(Type grain, IServiceProvider s
         int start = bytes.EndsWith(CopyEnds) ? bytes.LastIndexOf(CopyBegins) : -1;
         if (start < 0)
         {
-            return _stored.Deserialize<TState>(new BinaryData(data));
+            return Read(data);
         }
 
         byte[] copy = FromBase64(bytes[(start + CopyBegins.Length)..^CopyEnds.Length]);
@@ -83,13 +83,25 @@ internal sealed class SingletonStateCodec<TState>(Type grain, IServiceProvider s
     private static byte[] FromBase64(ReadOnlySpan<byte> text) =>
         Convert.FromBase64String(Encoding.ASCII.GetString(text));
 
+    private TState? Read(ReadOnlyMemory<byte> data)
+    {
+        try
+        {
+            return _stored.Deserialize<TState>(new BinaryData(data));
+        }
+        catch (Newtonsoft.Json.JsonSerializationException) when (_stored is JsonGrainStorageSerializer)
+        {
+            return _stored.Deserialize<TState>(new RenamedTypes(typeof(TState)).Mend(data));
+        }
+    }
+
     // 0.3.0 wrote a needless copy of a state with a property that follows the clock. Then only the JSON has the members
     // without [Id]. It is better if it has all that the copy has, and if reading it adds no items to lists.
     private bool TryReadJson(ReadOnlyMemory<byte> json, byte[] copy, out TState? read)
     {
         try
         {
-            read = _stored.Deserialize<TState>(new BinaryData(json));
+            read = Read(json);
             return HasCopy(read, copy)
                 && StateComparer.FindDifference(read, _stored.Deserialize<TState>(_stored.Serialize(read))) is null;
         }

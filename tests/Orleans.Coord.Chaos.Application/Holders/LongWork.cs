@@ -34,6 +34,7 @@ public sealed class SteadyJob(IHostApplicationLifetime lifetime) : ICoordJob
 }
 
 /// <summary>A singleton that only holds. Its key is the name of one of its silo's roles.</summary>
+[GrainType("idlesingleton")]
 public sealed class IdleSingleton(IEnumerable<Role> roles, IHostApplicationLifetime lifetime) : SingletonGrain
 {
     protected override Task RunAsync(CoordHandle hold, CancellationToken lost)

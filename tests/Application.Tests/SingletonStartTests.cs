@@ -1,0 +1,139 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Hosting;
+using Orleans.Configuration;
+using Orleans.Coord.Clustering;
+
+namespace Application.Tests;
+
+public sealed class NamelessGrain : SingletonGrain
+{
+    protected override Task RunAsync(CoordHandle hold, CancellationToken lost) => Task.CompletedTask;
+}
+
+/// <summary>Applications of one silo each, with a client of the same ensemble.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "xunit calls DisposeAsync")]
+public sealed class SingletonStartTests : IAsyncLifetime
+{
+    private readonly OwnCluster _silos = new();
+    private readonly Witness _witness = new();
+    private CoordTestServer _server = null!;
+
+    public async Task InitializeAsync() => _server = await CoordTestServer.StartAsync();
+
+    public async Task DisposeAsync()
+    {
+        await _silos.DisposeAsync();
+        await _server.DisposeAsync();
+    }
+
+    [Fact]
+    public async Task A_class_without_a_grain_type_is_refused_with_the_name_that_keeps_its_state() => Assert.Contains(
+        "[GrainType(\"nameless\")]",
+        (await Assert.ThrowsAsync<InvalidOperationException>(
+            () => StartAsync(static silo => silo.AddCoordSingleton<NamelessGrain>()))).Message,
+        StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Another_application_with_the_same_name_is_refused_unless_it_shares_the_work()
+    {
+        IHost shop = await StartAsync(static silo => silo.AddCoordSingleton<PollerGrain>(), "Shop");
+        await _witness.SharesAsync(1);
+
+        // On a busy machine the answer may come after the start, and stops the application then.
+        Exception? refusal = await Record.ExceptionAsync(
+            () => StartAsync(static silo => silo.AddCoordSingleton<PollerGrain>(), "Billing"));
+        await Eventually.TrueAsync(() => refusal is not null || _silos.Log.Count(651) > 0, "it is refused");
+        Assert.Matches("'Shop'.*'Billing'.*Application", $"{refusal}{string.Concat(_silos.Log.Lines)}");
+
+        await StartAsync(
+            static silo => silo.AddCoordSingleton<PollerGrain>("0", static options => options.Application = "Shop"),
+            "Billing");
+        await _silos.StopAsync(shop);
+        await Eventually.TrueAsync(() => _witness.Runs == 2, "the application that shares it takes over");
+    }
+
+    [Fact]
+    public async Task Programs_with_one_service_id_are_one_application()
+    {
+        foreach (string program in new[] { "Web", "Worker" })
+        {
+            IHost host = await StartAsync(
+                static silo => silo.AddCoordSingleton<PollerGrain>()
+                    .Configure<ClusterOptions>(static options => options.ServiceId = "shop"),
+                program);
+            await _witness.SharesAsync(1);
+            await _silos.StopAsync(host);
+        }
+    }
+
+    [Fact]
+    public async Task Until_the_application_has_started_only_a_call_makes_a_singleton_work()
+    {
+        var slow = new SlowStart();
+        IHost host = _silos.Build(silo => Configure(silo).AddCoordSingleton<PollerGrain>("called")
+            .AddCoordSingleton<PollerGrain>("idle").Services.AddSingleton<IHostedService>(slow));
+        Task started = host.StartAsync();
+        await slow.HasBegun.Task.Soon();
+        IPollerGrain called = host.Services.GetRequiredService<IGrainFactory>().GetGrain<IPollerGrain>("called");
+        for (int calls = 1; calls <= 20; calls++)
+        {
+            Assert.Equal(calls, await called.AddAsync());
+        }
+
+        Assert.Equal(["called"], _witness.Working.Keys);
+        slow.MayEnd.SetResult();
+        await started.Soon();
+        await _witness.SharesAsync(2);
+        Assert.Equal(2, _witness.Runs);
+    }
+
+    [Fact]
+    public async Task A_login_protects_the_states_and_the_keys()
+    {
+        IHost host = await StartAsync(silo => silo.AddCoordSingletonPerKey<PollerGrain>().Services.AddSingleton(
+            _ => _server.CreateDataSource(static options => options.Auth.Add(CoordAuth.Digest("shop", "secret")))));
+        await host.Services.GetRequiredService<CoordSingletonKeys>().AddAsync(PollerGrain.Name, "ann");
+        await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IPollerGrain>("ann").AddAsync();
+
+        await using CoordClient stranger = await _server.ConnectAsync(TwoSilos.Patient);
+        const string Root = "/orleans/dev/singletons";
+        await RefusedAsync(stranger.SetAsync($"{Root}/poller%2Fann", "{}"u8.ToArray()));
+        await RefusedAsync(stranger.CreateAsync($"{Root}/poller%2Fbob"));
+        await RefusedAsync(stranger.DeleteAsync($"{Root}/classes/poller/keys/ann"));
+
+        static async Task RefusedAsync(Task write) =>
+            Assert.Equal(CoordErrorCode.NoAuth, (await Assert.ThrowsAsync<CoordException>(() => write)).Code);
+    }
+
+    private ISiloBuilder Configure(ISiloBuilder silo)
+    {
+        silo.Services.AddSingleton(_witness).AddSingleton(_ => _server.CreateDataSource(TwoSilos.Patient));
+        return silo.UseLocalhostClustering(OwnCluster.FreePort(), 0, clusterId: $"cluster-{Guid.NewGuid():N}");
+    }
+
+    private Task<IHost> StartAsync(Action<ISiloBuilder> add, string application = "Shop") =>
+        _silos.StartAsync(silo => add(Configure(silo)), $"--applicationName={application}");
+
+    private sealed class SlowStart : IHostedLifecycleService
+    {
+        public TaskCompletionSource HasBegun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public TaskCompletionSource MayEnd { get; } = new();
+
+        public Task StartedAsync(CancellationToken cancellationToken)
+        {
+            HasBegun.SetResult();
+            return MayEnd.Task;
+        }
+
+        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}

@@ -44,7 +44,7 @@ internal sealed record Options(string Silo, string Folder)
         + "[--application PROGRAM.dll] [--members N] [--further N] [--namespaces N] [--seconds N] [--recovery SECONDS] "
         + "[--seed N] [--faults NAME,NAME] [--links namespaces|proxies] [--trial chaos|soak|promises] "
         + "[--logs FOLDER] [--stock-client PROGRAM] [--holders PROGRAM.dll] [--stock-holders PROGRAM] "
-        + "[--machine quiet|busy] [--postgres-tables SCRIPT]";
+        + "[--machine quiet|busy] [--store redis|postgres|call] [--postgres-tables SCRIPT]";
 
     public Shape Shape { get; init; }
 
@@ -60,7 +60,10 @@ internal sealed record Options(string Silo, string Folder)
     /// <summary>The program that runs kazoo's holders.</summary>
     public string StockHolders { get; init; } = "";
 
-    /// <summary>The script that makes Orleans' tables, if the store is a PostgreSQL; null for a Redis.</summary>
+    /// <summary>Orleans' provider for <c>redis</c> or <c>postgres</c>, or <c>call</c> for AddCoordPostgres.</summary>
+    public string Store { get; init; } = "redis";
+
+    /// <summary>The script that makes Orleans' tables in a PostgreSQL; null if the silos make their own.</summary>
     public string? PostgresTables { get; init; }
 
     /// <summary>Whether other work may starve the silos, so that a healthy holder may lose its session.</summary>
@@ -142,6 +145,7 @@ internal sealed record Options(string Silo, string Folder)
                 "--trial" when Enum.TryParse(value, ignoreCase: true, out Purpose it) => options with { Purpose = it },
                 "--holders" => options with { Holders = value },
                 "--stock-holders" => options with { StockHolders = value },
+                "--store" when value is "redis" or "postgres" or "call" => options with { Store = value },
                 "--postgres-tables" => options with { PostgresTables = value },
                 "--machine" when value is "quiet" or "busy" => options with { IsMachineBusy = value == "busy" },
                 _ => throw new FormatException(Usage),

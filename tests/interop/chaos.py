@@ -55,8 +55,10 @@ def run(options, shape, members, links):
         given |= {"namespaces": 0 if shape == "store" else options.namespaces,
                   "stock-client": STOCK_CLIENT, "stock-holders": STOCK_HOLDERS,
                   "holders": servers.REPOSITORY / APPLICATION, "machine": "busy" if options.busy else "quiet"}
-    if shape == "store" and options.store == "postgres":
+    if shape == "store" and options.store != "redis":
         tools.need("psql")
+        given["store"] = options.store
+    if shape == "store" and options.store == "postgres":
         given["postgres-tables"] = Path(__file__).resolve().with_name("orleans_storage.sql")
     if shape == "application":
         given["further"] = max(0, members - 4) if options.further is None else options.further
@@ -91,8 +93,9 @@ def test_of(options, shape, members, links):
 def main():
     parser = suite.arguments(__doc__)
     parser.add_argument("--shape", choices=list(SIZES), default="standalone")
-    parser.add_argument("--store", choices=["postgres", "redis"], default="postgres",
-                        help="of the shape `store`; only PostgreSQL has dark connections, a full pool and a standby")
+    parser.add_argument("--store", choices=["postgres", "redis", "call"], default="postgres",
+                        help="of the shape `store`; `call` is AddCoordPostgres. Only PostgreSQL has dark connections, "
+                        "a full pool and a standby")
     parser.add_argument("--seconds", type=int, default=12, help="for how long new faults begin")
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--faults", default="", help="only these, separated by commas")

@@ -17,16 +17,17 @@ import chaos
 import suite
 
 WAYS = {"program": "a service", "application": "an Orleans cluster with disks", "store": "the log in a store",
-        "kept": "an Orleans cluster with disks and its own clustering"}
+        "kept": "an Orleans cluster with disks and its own clustering", "call": "AddCoordPostgres"}
 
 
-def test_of(shape: str) -> Callable[[], str]:
+def test_of(way: str) -> Callable[[], str]:
     def test() -> str:
+        shape, options.store = ("store", "call") if way == "call" else (way, "redis")
         chaos.prepare(shape, "namespaces" if chaos.permitted() else "proxies", options.binaries)
         if not options.faults or "wrong-clock" in options.faults:
             assert any(Path("/usr/lib").glob("*/faketime/libfaketimeMT.so.1")), "a wrong clock needs libfaketime"
         return str(chaos.run(options, shape, 3, "namespaces"))
-    test.__doc__ = f"no name has two holders, and no token goes back: {WAYS[shape]}"
+    test.__doc__ = f"no name has two holders, and no token goes back: {WAYS[way]}"
     return test
 
 
@@ -40,7 +41,7 @@ if __name__ == "__main__":
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--binaries", type=lambda text: Path(text).resolve(), metavar="CHECKOUT",
                         help="run the silos of another checkout that is built")
-    parser.set_defaults(trial="promises", seconds=0, namespaces=0, further=0, recovery=180, store="redis")
+    parser.set_defaults(trial="promises", seconds=0, namespaces=0, further=0, recovery=180)
     options = parser.parse_args()
     if not options.long and not options.faults:
         options.shape = options.shape or ["program", "application", "store"]

@@ -19,11 +19,11 @@ internal sealed class PostgresServer(int host, Options options, Network network)
 
     public int Host => host;
 
-    public string Kind => "postgres";
+    public string Kind => options.Store;
 
     /// <summary>That of the manual, with a pool that the database can fill for all silos at once.</summary>
-    public string ConnectionString => $"Host={Address};Username=coord;Database=postgres;Maximum Pool Size=15;"
-        + "Application Name=coord;No Reset On Close=true;Connection Lifetime=5";
+    public string ConnectionString => $"Host={Address};Username=coord;Database=postgres;Maximum Pool Size=15"
+        + (Kind == "call" ? "" : ";Application Name=coord;No Reset On Close=true;Connection Lifetime=5");
 
     private string Address => network.ClientAddress(host).Host;
 
@@ -54,7 +54,10 @@ internal sealed class PostgresServer(int host, Options options, Network network)
                 File.WriteAllLines(
                     Path.Combine(Folder, "pg_hba.conf"), ["host all all all trust", "host replication all all trust"]);
                 _primary = Launch(Folder, Port);
-                Client("psql", Port, "--set=ON_ERROR_STOP=1", $"--file={options.PostgresTables}", "postgres");
+                if (options.PostgresTables is { } script)
+                {
+                    Client("psql", Port, "--set=ON_ERROR_STOP=1", $"--file={script}", "postgres");
+                }
             }
         }
     }

@@ -15,7 +15,7 @@ internal static class SiloCommand
 
     /// <summary>The servers of an application that keeps the log in its store. Their hosts follow the silos'.</summary>
     public static (IStoreServer Store, RedisServer Clustering) Servers(Options options, Network network) => (
-        options.PostgresTables is null
+        options.Store == "redis"
             ? new RedisServer(options.Members + 1, options, network)
             : new PostgresServer(options.Members + 1, options, network),
         new(options.Members + 2, options, network));

@@ -3,7 +3,8 @@ namespace Orleans.Coord.Client.Grains;
 /// <summary>The silo in which a session runs, if that silo can have a replica.</summary>
 internal interface IOwnSilo
 {
-    /// <summary>Connects to this silo's replica of a tree; null if it has none that runs.</summary>
+    /// <summary>Connects to a tree. Returns null to leave the choice of a silo to Orleans' placement.</summary>
     /// <param name="name">The namespace; null or empty for the default tree.</param>
-    Transport? TryConnect(string? name);
+    /// <param name="cancellationToken">Gives up.</param>
+    Task<Transport?> TryConnectAsync(string? name, CancellationToken cancellationToken);
 }

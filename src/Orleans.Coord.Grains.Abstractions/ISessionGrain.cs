@@ -4,9 +4,9 @@ namespace Orleans.Coord.Grains;
 
 /// <summary>
 /// One connection of a session, without a socket. The client makes up a new key for each connection. The grain lives on
-/// the silo that the first call reaches, and that silo's replica serves it. It carries ZooKeeper's protocol: a connect
-/// request and its answer, then requests, replies and watch events. A session outlives its connections: a client that
-/// loses one continues through another grain, with the session's id and password.
+/// a silo that has a replica, and that replica serves it. It carries ZooKeeper's protocol: a connect request and its
+/// answer, then requests, replies and watch events. A session outlives its connections: a client that loses one
+/// continues through another grain, with the session's id and password.
 /// <para>
 /// For a namespace, its name is the extension of the key, and the grain lives on a silo with one of its members. To
 /// address a session by its id, see <see cref="IClientSessionGrain"/>.

@@ -34,6 +34,7 @@ internal sealed class GrainPlaces(int limit)
 /// <param name="places">The places for its kind; null if it must not stay anyway.</param>
 internal sealed class GrainPlace(GrainPlaces? places) : IDisposable
 {
+    private GrainPlaces? _places = places;
     private bool _isDecided;
 
     /// <summary>A hash of the id of the client that has it; null if the grain has no place.</summary>
@@ -49,16 +50,23 @@ internal sealed class GrainPlace(GrainPlaces? places) : IDisposable
     public bool TryTake(int client, bool isOfSilo = false)
     {
         IsOfSilo = _isDecided ? IsOfSilo : isOfSilo;
-        Client = !_isDecided && places?.TryEnter() == true ? client : Client;
+        Client = !_isDecided && _places?.TryEnter() == true ? client : Client;
         _isDecided = true;
         return Client is not null;
+    }
+
+    /// <summary>Lets the grain stay without being counted, because something else limits its kind.</summary>
+    public void Waive()
+    {
+        Dispose();
+        (_places, Client) = (null, 0);
     }
 
     public void Dispose()
     {
         if (Client is not null)
         {
-            places?.Leave();
+            _places?.Leave();
         }
 
         (_isDecided, Client) = (true, null);

@@ -1,4 +1,4 @@
-using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Znodes;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Grains;

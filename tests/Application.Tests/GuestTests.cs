@@ -20,12 +20,16 @@ public sealed class SessionGrain : Grain, IShoppingSession
     public Task<string> WhoAsync() => Task.FromResult("the application's");
 }
 
+public interface IReplicaOfTheApplication : IGrainWithIntegerKey;
+
+// Orleans gives these the types "replica" and "gridsilo".
+public sealed class ReplicaGrain : Grain, IReplicaOfTheApplication;
+
+public sealed class GridSiloGrain : Grain, IReplicaOfTheApplication;
+
 /// <summary>The application's names, call filters and traces stay its own.</summary>
 public sealed class GuestTests
 {
-    // Silos call these in each other during a rolling upgrade, so their types cannot change.
-    private static readonly string[] _betweenSilos = ["carriedsession", "gridsilo", "replica"];
-
     private static readonly Type[] _ours =
     [
         .. typeof(CoordSilo).Assembly.GetReferencedAssemblies()
@@ -43,7 +47,7 @@ public sealed class GuestTests
         string[] types = [.. Grains.Select(static grain =>
             grain.GetCustomAttribute<GrainTypeAttribute>()?.GetGrainType(null!, grain).ToString() ?? grain.Name)];
         Assert.Contains("coord.session", types);
-        Assert.Equal(_betweenSilos, types.Where(static type => !HasPrefix(type)).Order());
+        Assert.All(types, static type => Assert.StartsWith("coord.", type, StringComparison.Ordinal));
 
         string[] names =
         [

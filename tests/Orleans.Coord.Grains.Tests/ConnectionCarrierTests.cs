@@ -1,5 +1,5 @@
+using System.Runtime.CompilerServices;
 using Orleans.Coord.Gateway;
-using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Server.Grid;
 
 namespace Orleans.Coord.Grains.Tests;
@@ -14,7 +14,7 @@ public sealed class ConnectionCarrierTests
         using var wire = new ClosedWire();
         using var ending = new CancellationTokenSource();
         var grain = new SilentGrain();
-        Task passing = ConnectionCarrier.PassAsync(wire, grain, new byte[16], bytesRead, ending);
+        Task passing = ConnectionCarrier.PassAsync(wire, new SessionLink(grain), new byte[16], bytesRead, ending);
 
         await ending.CancelAsync();
 
@@ -22,15 +22,17 @@ public sealed class ConnectionCarrierTests
         Assert.True(grain.IsClosed);
     }
 
-    private sealed class SilentGrain : ICarriedSessionGrain
+    private sealed class SilentGrain : ISessionGrain
     {
         public bool IsClosed { get; private set; }
 
-        public Task<bool> OpenAsync(long space, string client, string[] identities) => Task.FromResult(true);
+        public Task SendAsync(long number, long received, byte[] frames) => new TaskCompletionSource().Task;
 
-        public Task SendAsync(byte[] bytes) => new TaskCompletionSource().Task;
-
-        public Task<byte[]?> ReceiveAsync() => new TaskCompletionSource<byte[]?>().Task;
+        public async IAsyncEnumerable<SessionOutput> ReceiveAsync(
+            long after, [EnumeratorCancellation] CancellationToken cancellationToken = default)
+        {
+            yield return await new TaskCompletionSource<SessionOutput>().Task;
+        }
 
         public Task CloseAsync() => Task.FromResult(IsClosed = true);
     }

@@ -47,6 +47,14 @@ public sealed class SessionGrainTests(TestGrid grid)
     }
 
     [Fact]
+    public async Task Only_a_silo_may_name_the_identities_of_a_socket()
+    {
+        ReplicaRefusedException refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(
+            () => SessionLink.To(grid.Client, null).OpenAsync(new(0, "127.0.0.1:1", [("x509", "CN=a")]), default));
+        Assert.Contains("Only silos", refusal.Message);
+    }
+
+    [Fact]
     public async Task A_batch_that_does_not_follow_is_refused()
     {
         ISessionGrain grain = NewGrain();

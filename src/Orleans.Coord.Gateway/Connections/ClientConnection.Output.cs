@@ -32,8 +32,6 @@ internal sealed partial class ClientConnection
     /// <inheritdoc/>
     public bool HasOnlyEvents => OutputChannel.AreEvents(_output.TurnBytes);
 
-    bool IClientConnection.IsOfSilo => _wire.IsOfSilo;
-
     bool IClientConnection.SeesClientClose => !_wire.RefusesGrace;
 
     bool IClientConnection.IsClosedByClient => _isClosedByClient;

@@ -8,9 +8,6 @@ internal abstract class ClientWire : IDisposable
     /// <summary>What the connection proves about the client.</summary>
     public virtual IReadOnlyList<(string Scheme, string Id)> Identities => [];
 
-    /// <summary>Whether the client is a silo of the same cluster, which may use the reserve of a full tree.</summary>
-    public bool IsOfSilo { get; init; }
-
     /// <summary>Whether the client must not get a disconnect grace.</summary>
     public bool RefusesGrace { get; set; }
 

@@ -15,7 +15,7 @@ internal static class GridKeys
     private const int IdBit = 45;
     private const int PlaceBits = 16;
 
-    /// <summary>A new id for a namespace or a connection. It is random, so two clusters never share one.</summary>
+    /// <summary>A new id for a namespace. It is random, so two clusters never share one.</summary>
     public static long NewId() =>
         (1L << IdBit) | (BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & ((1L << IdBit) - 1));
 

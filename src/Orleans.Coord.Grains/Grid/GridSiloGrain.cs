@@ -6,7 +6,7 @@ using Orleans.Placement;
 namespace Orleans.Coord.Grains.Grid;
 
 /// <summary>How the planner reaches a silo. The key is the silo's id.</summary>
-[Alias("coord.IGridSiloGrain")]
+[Alias("coord.IGridSiloGrain2")] // 0.5.0 has another grain type for the alias without the 2.
 internal interface IGridSiloGrain : IGrainWithIntegerKey
 {
     /// <summary>See <see cref="IGridSilo.Report"/>. Empty if the silo carries no namespaces.</summary>
@@ -28,7 +28,7 @@ internal interface IGridSiloGrain : IGrainWithIntegerKey
 /// <summary>Passes the planner's calls to its silo.</summary>
 [PinnedPlacement]
 [GrainDirectory(EchoDirectory.Name)]
-[GrainType("gridsilo")]
+[GrainType("coord.gridsilo")]
 [Immovable]
 internal sealed class GridSiloGrain(IGrainContext context) : IGrainBase, IGridSiloGrain, IIncomingGrainCallFilter
 {

@@ -1,4 +1,4 @@
-using System.Net;
+using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.Grains.Grid;
@@ -28,18 +28,8 @@ internal interface IGridSilo
     LocalReplica? FindServing(string name);
 
     /// <summary>Opens a connection to a member of a namespace on any silo; null if none serves. Never fails.</summary>
-    Task<ICarriedSessionGrain?> CarryAsync(string name, IPEndPoint client);
+    Task<SessionLink?> CarryAsync(string name);
 
     /// <summary>Lets the member here serve a client of another silo. Returns false if none serves here.</summary>
     bool TryServe(long space, CarriedClient client);
 }
-
-/// <summary>A connection that another silo has accepted.</summary>
-/// <param name="Address">Where its client has connected from.</param>
-/// <param name="Identities">What the connection proves.</param>
-/// <param name="Requests">The client's bytes. They end when the client closes.</param>
-/// <param name="Replies">Takes the member's bytes.</param>
-/// <param name="Broken">Cancelled when the connection is no longer carried.</param>
-internal sealed record CarriedClient(
-    IPEndPoint Address, IReadOnlyList<(string Scheme, string Id)> Identities, Stream Requests, Stream Replies,
-    CancellationToken Broken);

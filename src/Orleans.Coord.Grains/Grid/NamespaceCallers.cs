@@ -83,7 +83,7 @@ internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root) : IDi
 
     private CallerSessions Open(string name)
     {
-        var frontend = new CarriedFrontend(connection => silo.CarryAsync(name, connection.RemoteEndPoint));
+        var frontend = new CarriedFrontend(() => silo.CarryAsync(name));
         var replicas = new LocalReplicas(root.OwnId)
         {
             FindMember = () => silo.FindServing(name),

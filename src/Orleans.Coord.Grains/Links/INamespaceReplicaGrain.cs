@@ -4,7 +4,7 @@ namespace Orleans.Coord.Grains.Links;
 /// The mailbox of a namespace's member. The key names the namespace, the member and its silo. The grain lives only on
 /// that silo, and a call fails while the silo is not active.
 /// </summary>
-[Alias("coord.INamespaceReplicaGrain")]
+[Alias("coord.INamespaceReplicaGrain2")] // 0.5.0 has another grain type for the alias without the 2.
 internal interface INamespaceReplicaGrain : IGrainWithIntegerKey
 {
     /// <summary>

@@ -12,7 +12,7 @@ namespace Orleans.Coord.Grains.Links;
 [PinnedPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [KeepAlive]
-[GrainType("replica")]
+[GrainType("coord.replica")]
 [Immovable]
 internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas)
     : IGrainBase, INamespaceReplicaGrain, IIncomingGrainCallFilter

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
-using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Grains.Sessions;
 using Orleans.GrainDirectory;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
@@ -14,14 +14,17 @@ internal interface IOwnerSilo
     /// <summary>This silo.</summary>
     SiloAddress Self { get; }
 
-    /// <summary>The silo of this cluster that owns the log, as far as this one knows; null for none.</summary>
-    SiloAddress? Owner { get; }
+    /// <summary>The owner of the log, while this silo knows that it serves; otherwise null.</summary>
+    SiloAddress? ServingOwner { get; }
+
+    /// <summary>Waits for <see cref="ServingOwner"/>, or for another owner. Never fails.</summary>
+    Task WaitForOwnerAsync(CancellationToken cancelled);
 
     /// <summary>The answer to a probe.</summary>
     OwnerReport Report();
 
-    /// <summary>Serves a connection that a silo carries. Returns false unless this one serves in that epoch.</summary>
-    bool TryServe(long epoch, CarriedClient client);
+    /// <summary>Serves a socket that another silo carries. Returns false unless this one owns the log.</summary>
+    bool TryServe(CarriedClient client);
 }
 
 /// <summary>What a silo says about its part in the ownership of the log.</summary>
@@ -67,15 +70,12 @@ internal sealed class OwnerGrain(IGrainContext context) : IGrainBase, IOwnerGrai
 }
 
 /// <summary>
-/// Takes the place of two directors where the log is in grain storage. It puts a grain on the silo that its key names,
-/// or else on the owner. It does not ask which silos have the grain's class: a new silo learns that only when all
-/// others have answered, and the former owner may be frozen.
+/// Places by <see cref="AddressedPlacement"/> where the log is in grain storage. It does not ask which silos have the
+/// grain's class: a new silo learns that only when all others have answered, and the former owner may be frozen.
 /// </summary>
-internal sealed class OwnerPlacementDirector(IServiceProvider services) : IPlacementDirector
+internal sealed class OwnerPlacementDirector : IPlacementDirector
 {
     public Task<SiloAddress> OnAddActivation(
-        PlacementStrategy strategy, PlacementTarget target, IPlacementContext context) => Task.FromResult(
-        strategy is AddressedPlacement
-            ? SiloAddress.FromParsableString(target.GrainIdentity.Key.ToString()!)
-            : services.GetRequiredService<IOwnerSilo>().Owner ?? context.LocalSilo);
+        PlacementStrategy strategy, PlacementTarget target, IPlacementContext context) =>
+        Task.FromResult(SiloAddress.FromParsableString(target.GrainIdentity.Key.ToString()!));
 }

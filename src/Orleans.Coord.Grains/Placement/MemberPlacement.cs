@@ -35,22 +35,33 @@ internal sealed class MemberPlacementResolver : IPlacementStrategyResolver
 /// <summary>Places a grain by <see cref="MemberPlacement"/>.</summary>
 internal sealed class MemberPlacementDirector(MemberHomes homes) : IPlacementDirector
 {
-    public Task<SiloAddress> OnAddActivation(
+    // Less than the time limit of a session grain's calls.
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
+
+    public async Task<SiloAddress> OnAddActivation(
         PlacementStrategy strategy, PlacementTarget target, IPlacementContext context)
     {
+        if (homes.OwnerSiloFor(target.GrainIdentity) is { } silo)
+        {
+            // A caller that waits here is served as soon as the owner is. One that is refused would back off first.
+            using var limit = new CancellationTokenSource(_patience);
+            await silo.WaitForOwnerAsync(limit.Token);
+            return silo.ServingOwner ?? context.LocalSilo;
+        }
+
         if (homes.FindVoter(target.GrainIdentity) is { } voter)
         {
-            return Task.FromResult(voter);
+            return voter;
         }
 
         SiloAddress[] able = context.GetCompatibleSilos(target);
-        return Task.FromResult(!context.LocalSiloStatus.IsTerminating() && able.Contains(context.LocalSilo)
+        return !context.LocalSiloStatus.IsTerminating() && able.Contains(context.LocalSilo)
             ? context.LocalSilo
-            : able[target.GrainIdentity.GetUniformHashCode() % able.Length]);
+            : able[target.GrainIdentity.GetUniformHashCode() % able.Length];
     }
 }
 
-/// <summary>Says where the catalog wants the grains of a namespace.</summary>
+/// <summary>Says which silo has a replica of a grain's tree.</summary>
 /// <param name="services">Those of the silo. They are asked late, because Orleans' own need this object.</param>
 internal sealed class MemberHomes(IServiceProvider services)
 {
@@ -82,7 +93,7 @@ internal sealed class MemberHomes(IServiceProvider services)
     /// time. Null if the key names no known namespace, or if no silo with a voter is active.
     /// </summary>
     public SiloAddress? FindVoter(GrainId grain) =>
-        SpaceOf(grain) is { } space ? FindVoter(space, grain) : OtherOwner(grain) ?? OtherMember(grain);
+        SpaceOf(grain) is { } space ? FindVoter(space, grain) : OtherMember(grain);
 
     /// <summary>
     /// Where a grain has to go, because this silo has no member of its namespace or loses it. Null if it may stay. A
@@ -93,11 +104,13 @@ internal sealed class MemberHomes(IServiceProvider services)
             ? FindVoter(space, grain)
             : OtherOwner(grain) ?? OtherMember(grain);
 
-    // With the log in grain storage, the other grains stay with their callers, and their connections are carried.
+    /// <summary>This silo's part in a log in grain storage, if the grain belongs on the log's owner.</summary>
+    /// <remarks>The znode grains stay with their callers, so that their reads outlast the owner's death.</remarks>
+    public IOwnerSilo? OwnerSiloFor(GrainId grain) =>
+        grain.Type == _connection || grain.Type == _session ? services.GetService<IOwnerSilo>() : null;
+
     private SiloAddress? OtherOwner(GrainId grain) =>
-        grain.Type == _session && services.GetService<IOwnerSilo>() is { } silo && !silo.Self.Equals(silo.Owner)
-            ? silo.Owner
-            : null;
+        OwnerSiloFor(grain) is { ServingOwner: { } owner } silo && !owner.Equals(silo.Self) ? owner : null;
 
     // A replica that has failed serves nobody again, but Orleans keeps its silo. The choice is random, because another
     // replica may have failed too.
@@ -113,8 +126,11 @@ internal sealed class MemberHomes(IServiceProvider services)
 
     private SiloAddress? FindVoter(Space space, GrainId grain)
     {
+        // A session grain refuses its caller while the member on its silo does not serve.
+        bool mayStay = grain.Type != _connection || Grid!.FindServing(space.Name) is not null;
         SpaceMember[] voters = Array.FindAll(
-            space.Members, member => member.Role == MemberRole.Voter && SiloOf(member) is not null);
+            space.Members,
+            member => member.Role == MemberRole.Voter && SiloOf(member) is not null && (mayStay || !IsHere(member)));
         return voters.Length == 0
             ? null
             : SiloOf(Array.Find(voters, IsHere) ?? voters[grain.GetUniformHashCode() % voters.Length]);

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
 using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains.Owner;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Grains.Znodes;
 using Orleans.Coord.Jute;
@@ -11,8 +12,8 @@ using Orleans.Placement;
 namespace Orleans.Coord.Grains.Sessions;
 
 /// <summary>
-/// Carries one connection's frames between Orleans and the silo's member of its tree. A call does its work before it
-/// waits. So calls may overlap: while one waits for room, another one confirms what the client has read.
+/// Carries one connection between Orleans and a replica on this silo. A call does its work before it waits. So calls
+/// may overlap: while one waits for room, another one confirms what the client has read.
 /// </summary>
 [Reentrant]
 [PreferLocalPlacement]
@@ -20,7 +21,8 @@ namespace Orleans.Coord.Grains.Sessions;
 [CollectionAgeLimit(Minutes = 2)]
 [GrainType("coord.session")]
 [Immovable]
-internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, IDisposable
+internal sealed class SessionGrain
+    : IGrainBase, ISessionGrain, ISocketSessionGrain, ICountedGrain, IIncomingGrainCallFilter, IDisposable
 {
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
@@ -29,6 +31,7 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
     private readonly OutputLog _output = new();
     private readonly CallerSessions _callers;
     private ReplicaConnection? _connection;
+    private SocketConnection? _socket;
     private Guid? _secret;
     private long _taken;
 
@@ -44,24 +47,55 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
 
     public GrainPlace Place { get; }
 
+    public Task Invoke(IIncomingGrainCallContext context) =>
+        context.Request.GetInterfaceType() == typeof(ISocketSessionGrain)
+            ? GridKeys.OnlyFromSilos(context)
+            : context.Invoke();
+
+    public Task OpenAsync(CarriedSocket socket)
+    {
+        RequireOwner();
+        var connection = new SocketConnection(_output);
+        IServiceProvider silo = GrainContext.ActivationServices;
+        bool isOpen = false;
+        OffGrain.Run(() => isOpen = _connection is null && _socket is null && connection.TryOpen(
+            socket,
+            client => silo.GetService<IGridSilo>()?.TryServe(socket.Space, client)
+                ?? silo.GetService<IOwnerSilo>()?.TryServe(client) ?? false));
+        (_socket, _taken) = isOpen ? (connection, 1) : throw NotHere();
+        // The gateway limits sockets. A flood of them must not keep the silos' own sessions out.
+        Place.Waive();
+        return Task.CompletedTask;
+    }
+
     public Task SendAsync(long number, long received, byte[] frames)
     {
         RequirePlace();
         RequireOwner();
-        _connection ??= Open();
+        _connection ??= _socket is null ? Open() : null;
         _output.Forget(received);
-        _connection.CountOutput();
+        _connection?.CountOutput();
+        _socket?.CountOutput();
         if (number <= _taken)
         {
-            return Task.CompletedTask;
+            // A socket's batch is repeated if it has waited long for room. The next one must wait too.
+            return number > 0 && _socket is not null ? _socket.Room : Task.CompletedTask;
         }
 
-        if (number != _taken + 1 || _connection.IsClosed)
+        bool isClosed = _connection?.IsClosed == true;
+        if (number != _taken + 1 || isClosed)
         {
-            throw new ReplicaRefusedException(_connection.IsClosed
+            throw new ReplicaRefusedException(isClosed
                 ? "The connection is closed."
                 : $"Batch {number} does not follow batch {_taken}, so this silo does not have the connection. Open "
                     + "another one.");
+        }
+
+        if (_socket is not null)
+        {
+            _taken = number;
+            _socket.Post(frames);
+            return _socket.Room;
         }
 
         // Anybody who reaches an Orleans gateway can send null.
@@ -77,10 +111,10 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
         _taken = number;
         if (!requests.IsEmpty)
         {
-            _connection.Post(requests, scan.Frames);
+            _connection!.Post(requests, scan.Frames);
         }
 
-        return _connection.WaitForRoomAsync();
+        return _connection!.WaitForRoomAsync();
     }
 
     public Task CloseAsync()
@@ -93,6 +127,7 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
     public Task OnDeactivateAsync(DeactivationReason reason, CancellationToken token)
     {
         _connection?.Abort();
+        _socket?.Abort();
         _output.Drop();
         return Task.CompletedTask;
     }
@@ -144,7 +179,7 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
     private void RequireOwner()
     {
         var shown = RequestContext.Get(CallerCredentials.SecretKey) as Guid?;
-        _secret = _taken == 0 ? shown : _secret;
+        _secret ??= _taken == 0 ? shown : null;
         if (shown != _secret)
         {
             _replicas.Refusals.Add("it called the connection of another client");
@@ -165,8 +200,12 @@ internal sealed class SessionGrain : IGrainBase, ISessionGrain, ICountedGrain, I
         }
 
         LocalReplica replica = tree.Own;
-        return new ReplicaConnection(replica, tree.BudgetsOf(replica), _output, tree.Refusals);
+        return replica.Frontend is CarriedFrontend
+            ? throw NotHere()
+            : new ReplicaConnection(replica, tree.BudgetsOf(replica), _output, tree.Refusals);
     }
+
+    private static SiloUnavailableException NotHere() => new("No replica of this tree serves on the grain's silo now.");
 
     // Returns the frames that follow the connect request.
     private ReadOnlyMemory<byte> Connect(byte[] frames)

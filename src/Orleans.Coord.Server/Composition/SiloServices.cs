@@ -23,7 +23,7 @@ internal static partial class SiloServices
         Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
         silo.AddCoordGrains(replicas);
-        silo.Services.AddSingleton<IOwnSilo, OwnReplicas>();
+        silo.Services.AddSingleton<IOwnSilo, OwnSilo>();
         StartStep.Add(silo, ServiceLifecycleStage.First, static (all, _) => GrainConnection.Introduce(all));
         if (description.GrainStorage is { } store)
         {

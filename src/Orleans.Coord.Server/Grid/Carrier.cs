@@ -1,14 +1,14 @@
 using System.Net;
 using Orleans.Coord.Gateway;
-using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Server.Grid;
 
 /// <summary>
-/// Serves a tree's port on a silo that has no member of it. It passes each connection's bytes to a grain on a silo that
-/// has one, and understands none of them.
+/// Serves a tree's port on a silo that has no member of it. It passes each connection's bytes to a session grain on a
+/// silo that has one, and understands none of them.
 /// </summary>
 internal abstract class Carrier : IConnectionCarrier, ICoordFrontend
 {
@@ -50,42 +50,43 @@ internal abstract class Carrier : IConnectionCarrier, ICoordFrontend
         }
 
         spoke();
-        if (await OpenAsync(client, wire.Identities, ending.Token) is not { } grain)
+        if (await OpenAsync(new(Space: 0, client.ToString(), [.. wire.Identities]), ending.Token) is not { } link)
         {
             // As with a member that has no leader, the client tries another server.
             return;
         }
 
-        await PassAsync(wire, grain, buffer, count, ending);
+        await PassAsync(wire, link, buffer, count, ending);
     }
 
-    /// <summary>Opens a connection to a member that serves; null if none does. Never fails.</summary>
-    public abstract Task<ICarriedSessionGrain?> OpenAsync(
-        IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities, CancellationToken ending = default);
+    /// <summary>Opens a session grain beside a member that serves; null if none does. Never fails.</summary>
+    /// <param name="socket">Null for a caller that sends whole frames.</param>
+    /// <param name="ending">Gives up.</param>
+    public abstract Task<SessionLink?> OpenAsync(CarriedSocket? socket, CancellationToken ending);
 
     /// <summary>Passes bytes both ways, beginning with those in the buffer, until it ends or is cancelled.</summary>
     internal static async Task PassAsync(
-        ClientWire wire, ICarriedSessionGrain grain, byte[] buffer, int count, CancellationTokenSource ending)
+        ClientWire wire, SessionLink link, byte[] buffer, int count, CancellationTokenSource ending)
     {
         ending.CancelAfter(Timeout.InfiniteTimeSpan);
-        Task up = UntilBrokenAsync(PassRequestsAsync(wire, grain, buffer, count, ending.Token), ending);
-        await UntilBrokenAsync(PassRepliesAsync(wire, grain, ending.Token), ending);
+        byte[]? last = null;
+        Task up = UntilBrokenAsync(link.SendAsync(NextAsync, ending.Token), ending);
+        await UntilBrokenAsync(PassRepliesAsync(wire, link, ending.Token), ending);
         ending.CancelAfter(_closing);
         await up;
-        await CloseAsync(grain);
-    }
+        link.CloseAsync().Ignore();
 
-    // A call that was lost with a connection between the silos fails only after 30 s. A stop must not wait for that.
-    private static async Task PassRequestsAsync(
-        ClientWire wire, ICarriedSessionGrain grain, byte[] buffer, int count, CancellationToken ending)
-    {
-        for (; count > 0; count = await ReceiveAsync(wire, buffer))
+        // The client's close becomes an empty batch, which is the last one.
+        async ValueTask<byte[]?> NextAsync()
         {
-            await grain.SendAsync(buffer[..count]).WaitAsync(ending);
-            buffer = count == IdleBytes && buffer.Length == IdleBytes ? new byte[BusyBytes] : buffer;
-        }
+            if (last is [])
+            {
+                return null;
+            }
 
-        await grain.SendAsync([]).WaitAsync(ending);
+            buffer = last?.Length == IdleBytes && buffer.Length == IdleBytes ? new byte[BusyBytes] : buffer;
+            return last = buffer[..(last is null ? count : await ReceiveAsync(wire, buffer))];
+        }
     }
 
     // The member must hear of a reset as of any other close by the client, because it may start a disconnect grace.
@@ -101,21 +102,22 @@ internal abstract class Carrier : IConnectionCarrier, ICoordFrontend
         }
     }
 
-    private static async Task PassRepliesAsync(ClientWire wire, ICarriedSessionGrain grain, CancellationToken ending)
+    private static async Task PassRepliesAsync(ClientWire wire, SessionLink link, CancellationToken ending)
     {
-        while (await grain.ReceiveAsync().WaitAsync(ending) is { } bytes)
+        await link.ReceiveAsync(SendAsync, ending);
+        wire.EndSending();
+
+        async ValueTask SendAsync(byte[] bytes)
         {
             try
             {
-                await (bytes.Length > 0 ? wire.SendAsync(bytes) : default);
+                await wire.SendAsync(bytes);
             }
             catch (Exception e) when (ClientWire.IsReset(e))
             {
                 // The read ends too, and tells the member, which then closes.
             }
         }
-
-        wire.EndSending();
     }
 
     private static async Task UntilBrokenAsync(Task passing, CancellationTokenSource ending)
@@ -126,10 +128,6 @@ internal abstract class Carrier : IConnectionCarrier, ICoordFrontend
             await ending.CancelAsync();
         }
     }
-
-    // If the call is lost, the grain ends when nobody has called it for a while.
-    protected static async Task CloseAsync(ICarriedSessionGrain grain) =>
-        await Task.Run(grain.CloseAsync).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     // The gateway gives every connection to CarryAsync, and so asks for nothing below.
     void ICoordFrontend.Connect(IClientConnection connection, ConnectRequest request) => throw NoReplica();

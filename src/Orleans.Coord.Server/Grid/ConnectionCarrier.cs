@@ -1,42 +1,31 @@
-using System.Net;
-using Orleans.Coord.Grains.Grid;
-using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Grains;
 using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.Server.Grid;
 
 /// <summary>Carries connections to a member of a namespace.</summary>
-/// <param name="current">The namespace in the newest catalog that this silo has.</param>
-/// <param name="ownSilo">The id of this silo. A member here is asked first.</param>
+/// <param name="space">The namespace.</param>
 /// <param name="grains">Those of this silo.</param>
-/// <param name="silos">Says which silos are active.</param>
-internal sealed class ConnectionCarrier(Func<Space> current, int ownSilo, IGrainFactory grains, ReplicaSilos silos)
-    : Carrier
+internal sealed class ConnectionCarrier(Space space, IGrainFactory grains) : Carrier
 {
-    public override async Task<ICarriedSessionGrain?> OpenAsync(
-        IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities, CancellationToken ending = default)
-    {
-        Space space = current();
-        string[] proven = [.. identities.SelectMany(static identity => new[] { identity.Scheme, identity.Id })];
-        foreach (SpaceMember member in space.Members
-            .Where(member => silos.Find(new ReplicaId((byte)member.Silo)) is not null)
-            .OrderBy(member => (member.Silo != ownSilo, member.Role != MemberRole.Voter, Random.Shared.Next())))
-        {
-            var grain = grains.GetGrain<ICarriedSessionGrain>(
-                GridKeys.Of(GridKeys.NewId(), member.Silo, member.Replica.Value));
-            Task<bool> opening = CallAsync(() => grain.OpenAsync(space.Id, client.ToString(), proven));
-            await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (opening is { IsCompletedSuccessfully: true, Result: true })
-            {
-                return grain;
-            }
+    // Each new grain is placed with one of the voters by chance, and that one may be starting or frozen.
+    private const int Attempts = 8;
 
-            await CloseAsync(grain);
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
+
+    public override async Task<SessionLink?> OpenAsync(CarriedSocket? socket, CancellationToken ending)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(ending);
+        limit.CancelAfter(_patience);
+        for (int attempt = 0; attempt < Attempts && !limit.IsCancellationRequested; attempt++)
+        {
+            var link = SessionLink.To(grains, space.Name);
+            if (await link.TryOpenAsync(socket is null ? null : socket with { Space = space.Id }, limit.Token))
+            {
+                return link;
+            }
         }
 
         return null;
     }
-
-    // Turns a synchronous exception of a silo that is stopping into a failed task.
-    private static async Task<T> CallAsync<T>(Func<Task<T>> call) => await call();
 }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
@@ -7,6 +6,7 @@ using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Runtime.Backup;
@@ -121,8 +121,8 @@ internal sealed class GridSilo(
 
     public LocalReplica? FindServing(string name) => _named.GetValueOrDefault(name)?.Replica;
 
-    public async Task<ICarriedSessionGrain?> CarryAsync(string name, IPEndPoint client) =>
-        _named.TryGetValue(name, out LocalSpace? space) ? await space.Carrier.OpenAsync(client, []) : null;
+    public async Task<SessionLink?> CarryAsync(string name) =>
+        _named.TryGetValue(name, out LocalSpace? space) ? await space.Carrier.OpenAsync(socket: null, default) : null;
 
     public bool TryServe(long space, CarriedClient client)
     {

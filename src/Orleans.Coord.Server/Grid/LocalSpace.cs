@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication.Grid;
 using Orleans.Coord.Runtime.Grid;
 using Orleans.Coord.Runtime.Silo;
@@ -56,9 +55,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
     public string Name => _space.Name;
 
     /// <summary>Finds a member for a connection.</summary>
-    public ConnectionCarrier Carrier => field ??= new(
-        () => _space, silo.ReplicaId, services.GetRequiredService<IGrainFactory>(),
-        services.GetRequiredService<ReplicaSilos>());
+    public ConnectionCarrier Carrier => field ??= new(_space, services.GetRequiredService<IGrainFactory>());
 
     /// <summary>Whether this silo listens on the namespace's port.</summary>
     public bool IsListening => _serving is not null || _carrier is not null;

@@ -1,6 +1,5 @@
-using System.Net;
 using Orleans.Coord.Gateway;
-using Orleans.Coord.Grains.Grid;
+using Orleans.Coord.Grains;
 using Orleans.Coord.Server.Grid;
 
 namespace Orleans.Coord.Server.Owner;
@@ -12,7 +11,6 @@ internal sealed class OwnerCarrier(Func<OwnerSilo> silo) : Carrier
 
     protected override GatewayServer? Here => silo().Serving?.Gateway;
 
-    public override Task<ICarriedSessionGrain?> OpenAsync(
-        IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities, CancellationToken ending = default) =>
-        silo().Route.ConnectAsync(client, identities, () => ending.IsCancellationRequested);
+    public override Task<SessionLink?> OpenAsync(CarriedSocket? socket, CancellationToken ending) =>
+        silo().Route.ConnectAsync(socket, ending);
 }

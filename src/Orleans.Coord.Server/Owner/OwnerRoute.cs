@@ -1,17 +1,17 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Net;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Owner;
+using Orleans.Coord.Grains.Znodes;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Runtime.Silo;
 
 namespace Orleans.Coord.Server.Owner;
 
 /// <summary>
-/// This silo's way to the owner of one epoch. The connections of its grains and of its port are carried there, and all
-/// of them end with the route. So no client has to find out by a time-out that the owner has changed.
+/// This silo's way to the owner of one epoch. Its sessions, its znode grains and the sockets of its port reach session
+/// grains there, and all these connections end with the route. So none has to find out by a time-out that the owner has
+/// changed.
 /// </summary>
 /// <param name="owner">Null while no silo of this cluster owns the log.</param>
 /// <param name="epoch">That owner's epoch.</param>
@@ -20,9 +20,6 @@ namespace Orleans.Coord.Server.Owner;
 [SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, so it holds no resource.")]
 internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory grains, Action doubt)
 {
-    /// <summary>Marks a silo's own session among the identities of a carried connection.</summary>
-    public const string OfSilo = "coord.silo";
-
     // A client that waits here is served as soon as the owner is. One that is turned away would back off first.
     private const int PatienceMs = 5000;
 
@@ -34,6 +31,9 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
     public SiloAddress? Owner => owner;
 
     public long Epoch => epoch;
+
+    /// <summary>Whether connections may pass.</summary>
+    public bool IsOpen => Volatile.Read(ref _opened).Task.IsCompleted && !Ends.IsCancellationRequested;
 
     /// <summary>Cancelled when another route has replaced this one.</summary>
     public CancellationToken Ends => _ends.Token;
@@ -87,9 +87,7 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
     /// <param name="here">The replica, if this silo is the owner.</param>
     public LocalReplica ForGrains(ReplicaId id, ReplicaPump? here)
     {
-        var carried = new CarriedFrontend(connection => ConnectAsync(
-            connection.RemoteEndPoint, connection.IsOfSilo ? [(OfSilo, "")] : [],
-            () => connection is LocalConnection { IsClosed: true }));
+        var carried = new CarriedFrontend(() => ConnectAsync(socket: null, CancellationToken.None));
         return new(id, here ?? (ICoordFrontend)carried, carried, static (_, _) => false)
         {
             LargeBuffers = here is null ? null : LargeBuffers.Shared,
@@ -97,39 +95,35 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
         };
     }
 
-    /// <summary>Opens a connection to the owner; null if it does not serve soon. Never fails.</summary>
-    /// <param name="client">The client's address.</param>
-    /// <param name="identities">What its connection proves.</param>
-    /// <param name="hasLeft">Whether the client has given up. Its late request would end its next connection.</param>
-    public async Task<ICarriedSessionGrain?> ConnectAsync(
-        IPEndPoint client, IReadOnlyList<(string Scheme, string Id)> identities, Func<bool> hasLeft)
+    /// <summary>Waits until connections may pass. Returns false if the route ends first, or the token.</summary>
+    public async Task<bool> WaitAsync(CancellationToken cancelled)
     {
-        string[] proven = [.. identities.SelectMany(static identity => new[] { identity.Scheme, identity.Id })];
-        long deadline = Environment.TickCount64 + PatienceMs;
-        while (!Ends.IsCancellationRequested && !hasLeft() && Environment.TickCount64 < deadline)
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Ends, cancelled);
+        await Volatile.Read(ref _opened).Task.WaitAsync(limit.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return !limit.IsCancellationRequested;
+    }
+
+    /// <summary>Opens a session grain on the owner; null if that does not serve soon. Never fails.</summary>
+    /// <param name="socket">Null for a caller that sends whole frames.</param>
+    /// <param name="cancelled">Gives up.</param>
+    public async Task<SessionLink?> ConnectAsync(CarriedSocket? socket, CancellationToken cancelled)
+    {
+        using var limit = CancellationTokenSource.CreateLinkedTokenSource(Ends, cancelled);
+        limit.CancelAfter(PatienceMs);
+        while (await WaitAsync(limit.Token))
         {
-            if (Volatile.Read(ref _opened).Task is { IsCompleted: false } closed)
+            var link = SessionLink.To(grains, name: null);
+            if (await link.TryOpenAsync(socket, limit.Token))
             {
-                var left = TimeSpan.FromMilliseconds(Math.Max(0, deadline - Environment.TickCount64));
-                await closed.WaitAsync(left, Ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                continue;
+                return link;
             }
 
-            var grain = grains.GetGrain<ICarriedSessionGrain>(GridKeys.NewId());
-            Task<bool> opening = Task.Run(() => grain.OpenAsync(epoch, client.ToString(), proven));
-            opening.Ignore();
-            await ((Task)opening).WaitAsync(Ends).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (opening is not { IsCompletedSuccessfully: true, Result: true })
+            if (!limit.IsCancellationRequested)
             {
                 Hold();
                 doubt();
             }
-            else if (!hasLeft())
-            {
-                return grain;
-            }
-
-            Task.Run(grain.CloseAsync).Ignore();
         }
 
         return null;

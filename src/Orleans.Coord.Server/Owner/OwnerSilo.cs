@@ -3,8 +3,8 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
-using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Owner;
+using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Tree;
@@ -65,6 +65,8 @@ internal sealed class OwnerSilo : IOwnerSilo
 
     public SiloAddress? Owner => _route.Owner;
 
+    public SiloAddress? ServingOwner => _route is { IsOpen: true } route ? route.Owner : null;
+
     /// <summary>Where this silo's connections go now.</summary>
     public OwnerRoute Route => _route;
 
@@ -91,23 +93,16 @@ internal sealed class OwnerSilo : IOwnerSilo
             _clock.KnownMs);
     }
 
-    public bool TryServe(long epoch, CarriedClient client)
-    {
-        if (_serving is not { } serving || serving.Written.Epoch != epoch)
-        {
-            return false;
-        }
+    public Task WaitForOwnerAsync(CancellationToken cancelled) => _route.WaitAsync(cancelled);
 
-        bool isOfSilo = client.Identities is [(OwnerRoute.OfSilo, _)];
+    public bool TryServe(CarriedClient client)
+    {
+        GatewayServer? gateway = Serving?.Gateway;
         // A take-over lasts longer than a grace, so a holder with one would lose its lock each time.
-        _ = serving.Silo!.Gateway!.ServeAsync(
-            new StreamWire(client.Requests, client.Replies, isOfSilo ? [] : client.Identities, client.Broken)
-            {
-                IsOfSilo = isOfSilo,
-                RefusesGrace = true,
-            },
+        _ = gateway?.ServeAsync(
+            new StreamWire(client.Requests, client.Replies, client.Identities, client.Broken) { RefusesGrace = true },
             client.Address);
-        return true;
+        return gateway is not null;
     }
 
     /// <summary>Takes part until it is stopped. It then releases the log, and ends the silo's connections.</summary>

@@ -20,8 +20,7 @@ internal static class StoreServices
         ISiloBuilder silo, string name, CoordSettings settings, Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
         SnapshotImport.RequireFile(settings);
-        silo.AddPlacementDirector<PinnedPlacement, OwnerPlacementDirector>()
-            .AddPlacementDirector<AddressedPlacement, OwnerPlacementDirector>();
+        silo.AddPlacementDirector<AddressedPlacement, OwnerPlacementDirector>();
         var start = new ProviderStart();
         start.TakeOver(silo.Services, name);
         RecordSerializer.Register(silo.Services, name);

@@ -88,8 +88,8 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
         await reading;
         await UseAllAsync(second);
         // Raft's messages between the old and the new member were calls to their grains.
-        Assert.Contains(second, await SilosOfAsync("replica"));
-        Assert.DoesNotContain(1, await SilosOfAsync("replica"));
+        Assert.Contains(second, await SilosOfAsync("coord.replica"));
+        Assert.DoesNotContain(1, await SilosOfAsync("coord.replica"));
 
         Assert.False(ended.IsCompleted);
         Assert.Null(await Grains.GetSession(wire.SessionId).DescribeAsync());
@@ -128,7 +128,7 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
         .. (await Grains.GetGrain<IManagementGrain>(0).GetDetailedGrainStatistics())
             .Where(grain => grain.GrainId.Type.ToString() == type)
             // The default tree's members have grains too, whose keys are their ids.
-            .Where(grain => type != "replica" || grain.GrainId.GetIntegerKey() > byte.MaxValue)
+            .Where(grain => type != "coord.replica" || grain.GrainId.GetIntegerKey() > byte.MaxValue)
             .Select(grain => 1 + _silos.FindIndex(one => one.Settings.SiloPort == grain.SiloAddress.Endpoint.Port))
             .Distinct(),
     ];

@@ -1,7 +1,8 @@
-// One process of benchmarks/in-store. It answers each line of its input with a number:
+// One process of benchmarks/in-store or benchmarks/against. It answers each line of its input with a number:
 //   hold                    takes a lock and keeps it, so that it has a session
 //   owns                    1 if this silo owns the log in the store
 //   rate CALLERS SECONDS    the locks a second
+//   calls KIND CALLERS S    the calls that were made in so many seconds
 //   grants COUNT            takes so many locks, one after the other
 //   pause SECONDS           the longest time without a lock
 using System.Globalization;
@@ -23,13 +24,14 @@ if (args is not ["advisory", _] && !TryAdd(builder, args))
 using IHost host = builder.Build();
 await host.StartAsync();
 _ = host.WaitForShutdownAsync().ContinueWith(static _ => Environment.Exit(0), TaskScheduler.Default);
-if (args is ["store", _, _, _, _])
+if (args is ["store", _, _, _, not "0"])
 {
     // For benchmarks/locks, whose callers use the port.
     await Task.Delay(Timeout.Infinite);
 }
 
 var callers = new Callers(LockOf);
+await using var calls = new Calls(host.Services);
 while (Console.ReadLine() is { } line)
 {
     double answer = line.Split(' ') switch
@@ -38,6 +40,8 @@ while (Console.ReadLine() is { } line)
         ["owns"] => await OwnsAsync(host) ? 1 : 0,
         ["rate", string count, string seconds] =>
             await callers.RateAsync(Number(count), TimeSpan.FromSeconds(Number(seconds))),
+        ["calls", string kind, string count, string seconds] => await calls.CountAsync(
+            kind, Number(count), TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture))),
         ["grants", string count] => await callers.GrantAsync(Number(count)),
         ["pause", string seconds] => await callers.LongestPauseAsync(TimeSpan.FromSeconds(Number(seconds))),
         _ => throw new FormatException($"There is no command '{line}'."),

@@ -75,10 +75,6 @@ class Redis(Process):
         return subprocess.run(["redis-cli", "-h", HOST, "-p", str(self.port), *words], check=True, text=True,
                               stdout=subprocess.PIPE).stdout.strip()
 
-    def is_packed(self, service):
-        """Whether a head has the format of feature level 15."""
-        return self.ask("HGET", self.ask("KEYS", f"*{service}/head*"), "data").startswith('{"Bytes":"T1JESAIA')
-
     def size(self):
         """Its records, and their bytes."""
         script = ("local keys, bytes = redis.call('KEYS', '*'), 0 "

@@ -22,7 +22,7 @@ import suite
 import zkwire
 
 # What users of the main branch had before this version. Another one: COORD_PREVIOUS=COMMIT.
-PREVIOUS = os.environ.get("COORD_PREVIOUS", "d314b170")
+PREVIOUS = os.environ.get("COORD_PREVIOUS", "c34ebf0d")
 
 
 class Cluster(membership.Group):
@@ -159,9 +159,11 @@ def test_namespaces():
         with suite.Background(writers[0].write), suite.Background(writers[1].write):
             for number, program in ((1, new), (1, old), (1, new), (2, new), (3, new)):
                 replace(cluster.silos[number], program)
+                # Members of two versions do not hear each other, so a namespace serves where its majority is.
                 counts = [len(writer.acknowledged) for writer in writers]
-                cluster.wait(lambda: cluster.is_whole() and all(
+                cluster.wait(lambda: all(
                     len(writer.acknowledged) > count for writer, count in zip(writers, counts)), "all to write")
+        cluster.wait(cluster.is_whole, "all members to serve")
         for writer in writers:
             writer.check()
         cluster.create("c")
@@ -185,8 +187,9 @@ def test_application():
         return f"from {PREVIOUS}: {duties.check(cluster)}"
 
 
-def test_owner():
-    """silos with the log in their grain storage are exchanged: no write and no lock is lost, and nothing goes back"""
+@contextlib.contextmanager
+def old_store_cluster():
+    """Two silos of the release before, with the log in their grain storage. Further ones have the new version."""
     new = store_cluster.PROGRAM
     servers.build(new)
     with real_stores.Redis() as store, real_stores.Redis() as clustering, \
@@ -197,15 +200,54 @@ def test_owner():
             cluster.scale(2)
         finally:
             store_cluster.PROGRAM = new
-        cluster.scale(3)
-        cluster.scale(2)
-        cluster.scale(3)
-        # A new silo owns the log by now, and looks for a higher feature level every five seconds.
-        time.sleep(6)
-        assert not store.is_packed(cluster.service), "the format has changed while an old silo runs"
-        cluster.scale(2)
-        cluster.wait(lambda: store.is_packed(cluster.service), "the format to change")
+        yield cluster
+
+
+def start_until_ready(cluster):
+    silo = cluster.start()
+    cluster.wait(lambda: silo.ask("/readyz")[0], f"{silo} to be ready")
+    return silo
+
+
+def has_raised_level(silo):
+    return "higher feature level" in silo.log.read_text()
+
+
+def test_owner():
+    """with the log in a store, a rollout that waits for readiness ends, and no silo loses a write or a lock"""
+    with old_store_cluster() as cluster:
+        for old in list(cluster.silos):
+            start_until_ready(cluster)
+            cluster.settle()
+            assert cluster.owner() is old, "the log has left the old silos, which cannot reach a new owner"
+            cluster.stop(old)
+            cluster.settle()
+        cluster.wait(lambda: any(map(has_raised_level, cluster.silos)), "the feature level to rise")
         cluster.settle()
+        return f"from {PREVIOUS}: {cluster.check()}"
+
+
+def test_owner_with_sockets():
+    """a new silo takes the log from an old owner for its first socket client, and the old holders are told in time"""
+    with old_store_cluster() as cluster:
+        olds = list(cluster.silos)
+        holder = zkwire.Client(olds[1].client_port)
+        holder.must(zkwire.create("/held", flags=namespaces.EPHEMERAL))
+        new = start_until_ready(cluster)
+        cluster.settle()
+        with contextlib.closing(zkwire.Client(new.client_port, session=holder.session,
+                                              last_zxid=holder.last_zxid)) as client:
+            client.must(zkwire.put("/held", b"still here"))
+        holder.abort()
+        assert cluster.owner() is new
+        cluster.wait(lambda: all("lock-lost" in old.last for old in olds), "the old holders to be told")
+        since = time.monotonic_ns()
+        for duty in ("by-session", "by-grain", "holding", "singleton", "job"):
+            cluster.wait(lambda: new.has_done(duty, since), f"{duty} at the new silo")
+        assert not has_raised_level(new), "the feature level has risen while old silos run"
+        cluster.stop(*olds)
+        cluster.scale(2)
+        cluster.facts[:] = [fact for fact in cluster.facts if fact.kind != "lock-lost" or fact.silo not in olds]
         return f"from {PREVIOUS}: {cluster.check()}"
 
 

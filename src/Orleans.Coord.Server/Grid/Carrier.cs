@@ -27,14 +27,16 @@ internal abstract class Carrier : IConnectionCarrier, ICoordFrontend
 
     public async Task CarryAsync(ClientWire wire, IPEndPoint client, Action spoke, CancellationToken stopping)
     {
-        using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping, Ends);
+        using var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         await using CancellationTokenRegistration abort = ending.Token.Register(wire.Abort);
         ending.CancelAfter(_handshake);
+        // A read without room waits for the first bytes, and takes none.
+        await wire.ReceiveAsync(Memory<byte>.Empty);
+        spoke();
+        await PrepareAsync(ending.Token);
+        await using CancellationTokenRegistration moved = Ends.Register(ending.Cancel);
         if (Here is { } gateway)
         {
-            // A read without room waits for the first bytes, and takes none.
-            await wire.ReceiveAsync(Memory<byte>.Empty);
-            spoke();
             ending.CancelAfter(Timeout.InfiniteTimeSpan);
             // The member may move, and that lasts longer than a grace.
             wire.RefusesGrace = true;
@@ -49,7 +51,6 @@ internal abstract class Carrier : IConnectionCarrier, ICoordFrontend
             return;
         }
 
-        spoke();
         if (await OpenAsync(new(Space: 0, client.ToString(), [.. wire.Identities]), ending.Token) is not { } link)
         {
             // As with a member that has no leader, the client tries another server.
@@ -88,6 +89,9 @@ internal abstract class Carrier : IConnectionCarrier, ICoordFrontend
             return last = buffer[..(last is null ? count : await ReceiveAsync(wire, buffer))];
         }
     }
+
+    /// <summary>Runs when a client has spoken, before its way is chosen. Never fails.</summary>
+    protected virtual Task PrepareAsync(CancellationToken ending) => Task.CompletedTask;
 
     // The member must hear of a reset as of any other close by the client, because it may start a disconnect grace.
     private static async ValueTask<int> ReceiveAsync(ClientWire wire, byte[] buffer)

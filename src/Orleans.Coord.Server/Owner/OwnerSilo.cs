@@ -44,6 +44,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     private ApplicationStore? _store;
     private StoredRecord? _record;
     private Task? _firstAnswer;
+    private long _unwantedEpoch;
 
     public OwnerSilo(CoordSettings settings, IServiceProvider services, ILoggerFactory loggers)
     {
@@ -95,6 +96,23 @@ internal sealed class OwnerSilo : IOwnerSilo
 
     public Task WaitForOwnerAsync(CancellationToken cancelled) => _route.WaitAsync(cancelled);
 
+    /// <summary>Takes the log from an owner that cannot serve this silo's sockets. Returns whether it does.</summary>
+    public bool TryReplaceOldOwner(OwnerRoute route)
+    {
+        if (route.Owner is not { } owner || !_others.IsOld(owner))
+        {
+            return false;
+        }
+
+        if (Interlocked.Exchange(ref _unwantedEpoch, route.Epoch) != route.Epoch)
+        {
+            OwnerLog.ReplacesOldOwner(_logger, owner);
+            Doubt();
+        }
+
+        return true;
+    }
+
     public bool TryServe(CarriedClient client)
     {
         GatewayServer? gateway = Serving?.Gateway;
@@ -120,6 +138,7 @@ internal sealed class OwnerSilo : IOwnerSilo
                 await (_ownership.State == OwnershipState.Following
                     ? _doubts.WaitAsync(step.AfterMs, stop)
                     : Task.Delay(step.AfterMs, stop));
+                _ownership.UnwantedEpoch = Volatile.Read(ref _unwantedEpoch);
                 step = await (step.Action switch
                 {
                     OwnershipAction.Read => ReadAsync(store, stop),
@@ -215,6 +234,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
 
         _record = found?.Record;
+        _ownership.GivesWay = OthersBeside(found?.Head.Note).Any(_others.IsOld);
         OwnershipStep next = _ownership.Read(Environment.TickCount64, found?.Head, IsYoungestBeside(found?.Head.Note));
         if (_ownership.Head is ({ } mark, { IsReleased: false } note) && mark.Epoch > _route.Epoch
             && note.Silo != _own.Silo)
@@ -381,7 +401,10 @@ internal sealed class OwnerSilo : IOwnerSilo
     }
 
     private bool IsYoungestBeside(OwnerNote? owner) =>
-        !_others.Active.Any(silo => silo.CompareTo(Self) > 0 && silo.ToParsableString() != owner?.Silo);
+        !OthersBeside(owner).Any(silo => silo.CompareTo(Self) > 0);
+
+    private IEnumerable<SiloAddress> OthersBeside(OwnerNote? owner) =>
+        _others.Active.Where(silo => silo.ToParsableString() != owner?.Silo);
 
     private void TellWhyItWaits()
     {

@@ -220,7 +220,7 @@ def test_older_host():
             coord("jobs", "--pause", "Tick")
         return jobs_of(coord)["Tick"]["paused"]
 
-    older = upgrading.program_of(upgrading.PREVIOUS, "samples/ClusterDuties", "ClusterDuties")
+    older = upgrading.program_of("d314b170", "samples/ClusterDuties", "ClusterDuties")
     servers.build(servers.program_of("samples/ClusterDuties"))
     member, port = f"{HOST}:{servers.free_port()}", servers.free_port()
     with tempfile.TemporaryDirectory(prefix="older-") as name:

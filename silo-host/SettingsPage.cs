@@ -51,7 +51,6 @@ internal static class SettingsPage
     public static string Text()
     {
         var page = new StringBuilder(Head);
-        var defaults = new CoordSettings();
         ILookup<string, Setting> groups = Setting.All.ToLookup(GroupOf);
         foreach (string title in _groups.Select(group => group.Title))
         {
@@ -61,7 +60,7 @@ internal static class SettingsPage
             {
                 string name = setting.Property.PropertyType == typeof(Dictionary<string, string>)
                     ? setting.Path + ":NAME" : setting.Path;
-                string[] cells = [$"`{name}`", Default(setting, defaults), Takes(setting), Meaning(setting)];
+                string[] cells = [$"`{name}`", Defaults(setting), Takes(setting), Meaning(setting)];
                 page.Append("| ").AppendJoin(" | ", cells).Append(" |\n");
             }
         }
@@ -81,6 +80,10 @@ internal static class SettingsPage
             _groups, group => group.Names.Any(name => setting.Path.StartsWith(name, StringComparison.Ordinal))).Title
             ?? Members;
     }
+
+    private static string Defaults(Setting setting) => string.Join("; ", SettingDefaults.All
+        .Where(one => setting.IsChanged(one.Values)).Select(one => $"{Default(setting, one.Values)} {one.When}")
+        .Prepend(Default(setting, new CoordSettings())));
 
     private static string Default(Setting setting, CoordSettings defaults) => setting.In(defaults) switch
     {

@@ -104,17 +104,17 @@ public sealed class CoordClusterOptions
         }
 
         CoordSettings settings = SettingsLoader.Bind(
-        [
-            new("Cluster", Members),
-            new("Join", Join ? "true" : "false"),
-            new("ReplaceLostMember", "true"),
-            new("MemberAddress", Address ?? ""),
-            new("EnsembleKeyFile", KeyFile ?? ""),
-            new("EnsembleKey", Key ?? ""),
-            new("ClientPort", CoordServerOptions.Text(ClientPort ?? 0)),
-            .. CoordServerOptions.SizesOf(Folder, Settings),
-            .. Settings,
-        ]);
+            Settings,
+            CoordServerOptions.DefaultsFor(Folder, Settings) with
+            {
+                Cluster = Members,
+                Join = Join,
+                ReplaceLostMember = SettingDefaults.InApplication.ReplaceLostMember,
+                MemberAddress = Address ?? "",
+                EnsembleKeyFile = KeyFile ?? "",
+                EnsembleKey = Key ?? "",
+                ClientPort = ClientPort ?? 0,
+            });
         WaysToRun.Check(Way, settings, HasGateway);
         return settings.Join && Folder is null
             ? throw new StartupException(

@@ -110,26 +110,23 @@ public sealed class CoordServerOptions
     /// <summary>The same options as checked settings.</summary>
     /// <exception cref="StartupException">A value cannot be used.</exception>
     internal CoordSettings ToSettings() => SettingsLoader.Bind(
-        [
-            new("ClientPort", Text(Port)),
-            new("ClientAddress", Address),
-            new("ReplicaId", Text(ReplicaId)),
-            new("TickTimeMs", Text(TickTime.TotalMilliseconds)),
-            new("Members", Members ?? ""),
-            new("EnsembleKey", EnsembleKey ?? ""),
-            .. SizesOf(Folder, Settings),
-            .. Settings,
-        ]);
+        Settings,
+        DefaultsFor(Folder, Settings) with
+        {
+            ClientPort = Port,
+            ClientAddress = Address,
+            ReplicaId = ReplicaId,
+            TickTimeMs = MsOf(TickTime),
+            Members = Members ?? "",
+            EnsembleKey = EnsembleKey ?? "",
+        });
 
-    /// <summary>Settings that depend on where the data are.</summary>
+    /// <summary>The defaults for the place of the data.</summary>
     /// <exception cref="StartupException">They are in memory, but a setting needs a disk.</exception>
-    internal static IEnumerable<KeyValuePair<string, string?>> SizesOf(
-        string? dataDirectory, IDictionary<string, string?> settings) =>
-        dataDirectory is not null ? [new("DataDirectory", dataDirectory)]
-        : ValueOf(settings, "Backup:To") is not null
-            ? throw new StartupException("Setting Backup:To needs data on a disk. Set DataDirectory.")
-        // A log in memory takes room in addition to the tree.
-        : [new("SegmentBytes", Text(4 << 20)), new("SnapshotLogBytes", Text(8 << 20)), new("DiskReserveBytes", "0")];
+    internal static CoordSettings DefaultsFor(string? folder, IDictionary<string, string?> settings) =>
+        folder is not null ? new() { DataDirectory = folder }
+        : ValueOf(settings, "Backup:To") is null ? SettingDefaults.InMemory
+        : throw new StartupException("Setting Backup:To needs data on a disk. Set DataDirectory.");
 
     internal static string? FolderOf(IDictionary<string, string?> settings, string? property) =>
         ValueOf(settings, nameof(DataDirectory)) ?? property;
@@ -137,6 +134,6 @@ public sealed class CoordServerOptions
     internal static string? ValueOf(IDictionary<string, string?> settings, string name) =>
         settings.TryGetValue(name, out string? value) && !string.IsNullOrEmpty(value) ? value : null;
 
-    internal static string Text(double number) =>
-        number.ToString("0", System.Globalization.CultureInfo.InvariantCulture);
+    // A time that does not fit stays out of range, so that the setting's check refuses it.
+    internal static int MsOf(TimeSpan time) => (int)Math.Clamp(Math.Round(time.TotalMilliseconds), -1, int.MaxValue);
 }

@@ -49,14 +49,14 @@ public sealed class CoordSiloOptions
         }
 
         CoordSettings settings = SettingsLoader.Bind(
-        [
-            new("ClientPort", CoordServerOptions.Text(ClientPort ?? 0)),
-            new("ClientAddress", ClientAddress),
-            new("TickTimeMs", CoordServerOptions.Text(TickTime.TotalMilliseconds)),
-            new("TemporaryData", InMemory ? "true" : "false"),
-            .. Settings,
-            new("Storage", "GrainStorage"),
-        ]);
+            [.. Settings, new("Storage", "GrainStorage")],
+            SettingDefaults.InStore with
+            {
+                ClientPort = ClientPort ?? 0,
+                ClientAddress = ClientAddress,
+                TickTimeMs = CoordServerOptions.MsOf(TickTime),
+                TemporaryData = InMemory,
+            });
         var environment = new SiloEnvironment
         {
             IsEmbedded = true,

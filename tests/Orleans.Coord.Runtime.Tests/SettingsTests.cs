@@ -153,7 +153,7 @@ public sealed partial class SettingsTests
     private static CoordSettings Unchecked(string name, string value)
     {
         var settings = new CoordSettings();
-        SettingsLoader.Bind(Configuration(name, value).GetSection("Coord"), settings);
+        SettingsLoader.Fill(Configuration(name, value).GetSection("Coord"), settings);
         return settings;
     }
 

@@ -59,7 +59,7 @@ public sealed class MemorySharesTests
     private static CoordSettings Silo(long mebibytes, long treeMebibytes = 0)
     {
         var settings = new CoordSettings { MemoryBytes = mebibytes << 20, MaxTreeBytes = treeMebibytes << 20 };
-        MemoryDefaults.Apply(settings, _ => false);
+        settings = MemoryDefaults.Fit(settings, _ => false);
         return settings;
     }
 }

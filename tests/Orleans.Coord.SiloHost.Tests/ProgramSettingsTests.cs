@@ -107,7 +107,7 @@ public sealed class ProgramSettingsTests
     private static CoordSettings Unchecked(string name, string value)
     {
         var settings = new CoordSettings();
-        SettingsLoader.Bind(Configuration(name, value).GetSection("Coord"), settings);
+        SettingsLoader.Fill(Configuration(name, value).GetSection("Coord"), settings);
         return settings;
     }
 

@@ -3,10 +3,13 @@ namespace Orleans.Coord.Runtime;
 /// <summary>The settings of section <c>Coord:Backup</c>: backups on schedule.</summary>
 internal sealed record BackupSettings
 {
+    /// <summary>The ways that have S3's library. It is too large to bring into every application.</summary>
+    internal const Ways WaysWithS3 = Ways.Program | Ways.Standalone;
+
     [Setting(
-        "Where to store backups: an existing folder that all members share, or `s3://BUCKET/PREFIX`. Must be the same "
-        + "on all members, and different for each ensemble. By default there are no backups; see "
-        + "`docs/BACKUP.md`",
+        "Where to store backups: an existing folder that all members share, or `s3://BUCKET/PREFIX` in the ways that "
+        + "take `Backup:S3Endpoint`. Must be the same on all members, and different for each ensemble. By default "
+        + "there are no backups; see `docs/BACKUP.md`",
         Ways = Ways.Disks)]
     public string To { get; init; } = "";
 
@@ -33,6 +36,6 @@ internal sealed record BackupSettings
     public long MaxLogBytes { get; init; } = 1L << 30;
 
     [Setting(
-        "The address of an S3-compatible store, `https://HOST:PORT`. By default it is Amazon's", Ways = Ways.Disks)]
+        "The address of an S3-compatible store, `https://HOST:PORT`. By default it is Amazon's", Ways = WaysWithS3)]
     public string S3Endpoint { get; init; } = "";
 }

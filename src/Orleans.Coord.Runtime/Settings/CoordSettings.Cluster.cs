@@ -30,7 +30,7 @@ internal sealed partial record CoordSettings
 
     [Setting(
         "A silo that starts with an empty directory under a member's name replaces that member, instead of waiting "
-        + "for `coord member replace`. `UseCoordCluster` and the Helm chart turn it on",
+        + "for `coord member replace`. The Helm chart turns it on",
         Ways = Ways.Disks)]
     public bool ReplaceLostMember { get; init; }
 
@@ -68,7 +68,10 @@ internal sealed partial record CoordSettings
         Ways = Ways.OwnOrleans | Ways.UseCoordCluster)]
     public string SiloAddress { get; init; } = "127.0.0.1";
 
-    [Setting("The port for other silos. 0 means any free port", Min = 0, Max = 65535, Ways = Ways.OwnOrleans)]
+    [Setting(
+        "The port for other silos. 0 means any free port, but a `Cluster` first tries its default if the silo's port "
+        + "for members is 2888",
+        Min = 0, Max = 65535, Ways = Ways.OwnOrleans)]
     public int SiloPort { get; init; }
 
     [Setting(
@@ -77,7 +80,9 @@ internal sealed partial record CoordSettings
         Min = 0, Max = 65535, Ways = Ways.Disks)]
     public int LinkPort { get; init; }
 
-    [Setting("The port for Orleans clients. 0 means any free port", Min = 0, Max = 65535, Ways = Ways.OwnOrleans)]
+    [Setting(
+        "The port for Orleans clients. 0 means the same as for `SiloPort`",
+        Min = 0, Max = 65535, Ways = Ways.OwnOrleans)]
     public int GrainClientPort { get; init; }
 
     [Setting(

@@ -14,7 +14,8 @@ internal sealed partial record CoordSettings
 
     [Setting(
         "The most of `MemoryBytes` that this silo gives to the members of namespaces, in total. It gives less if the "
-        + "default tree needs the rest. 0 means half, and 1 keeps all new members away",
+        + "default tree needs the rest. 0 means half, and 1 keeps all new members away. With `UseCoordCluster`, 0 "
+        + "means none unless you set `MemoryBytes`",
         Min = 0, Max = 1L << 44, Unit = "bytes", Ways = Ways.Grid)]
     public long NamespaceMemoryBytes { get; init; }
 
@@ -69,7 +70,7 @@ internal sealed partial record CoordSettings
             // Namespaces refuse writes before the default tree does, which the silos need in order to start.
             DiskReserveBytes = 2 * DiskReserveBytes,
         };
-        MemoryDefaults.Apply(copy, static _ => false);
+        copy = MemoryDefaults.Fit(copy, static _ => false);
         // Those defaults stop shrinking at what a whole silo needs. The budgets for requests and replies may stay, as
         // caps: their memory is the silo's.
         long connections = memoryBytes / BytesPerConnection;

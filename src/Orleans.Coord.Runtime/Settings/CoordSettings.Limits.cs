@@ -111,11 +111,13 @@ internal sealed partial record CoordSettings
 
     internal int UsableConnections => Gateway.DescriptorLimits.MaxConnections(MaxConnections);
 
+    internal void ValidateMemory() => Require(
+        MemoryBytes is 0 or >= LeastMemoryBytes, nameof(MemoryBytes), MemoryBytes.ToString(),
+        $"0, or at least {LeastMemoryBytes} bytes");
+
     private void ValidateSizes()
     {
-        Require(
-            MemoryBytes is 0 or >= LeastMemoryBytes, nameof(MemoryBytes), MemoryBytes.ToString(),
-            $"0, or at least {LeastMemoryBytes} bytes");
+        ValidateMemory();
         Require(
             MaxReplyBytes >= MaxFrameBytes, nameof(MaxReplyBytes), MaxReplyBytes.ToString(),
             $"at least MaxFrameBytes, which is {MaxFrameBytes}: what was written must be readable");

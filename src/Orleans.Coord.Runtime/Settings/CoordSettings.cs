@@ -11,7 +11,9 @@ internal sealed partial record CoordSettings
 {
     private const long UsualSnapshotLogBytes = 64L << 20;
 
-    [Setting("The port for clients. 0 means any free port", Min = 0, Max = 65535, ZooKeeper = "clientPort")]
+    [Setting(
+        "The port for clients. 0 means any free port. In an application, the default is that of its options",
+        Min = 0, Max = 65535, ZooKeeper = "clientPort")]
     public int ClientPort { get; init; } = 2181;
 
     [Setting(
@@ -25,7 +27,8 @@ internal sealed partial record CoordSettings
     public bool TemporaryData { get; init; }
 
     [Setting(
-        "The address to listen on for clients: `localhost`, `*` for all addresses, or one IP address",
+        "The address to listen on for clients: `localhost`, `*` for all addresses, or one IP address. A member with "
+        + "a `MemberAddress` of its machine listens there by default",
         ZooKeeper = "clientPortAddress")]
     public string ClientAddress { get; init; } = "localhost";
 

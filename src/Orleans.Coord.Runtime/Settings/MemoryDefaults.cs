@@ -21,11 +21,12 @@ internal static class MemoryDefaults
     /// <summary>These settings.</summary>
     public static IEnumerable<Setting> Settings => _names.Select(Setting.Named);
 
-    /// <summary>Lowers the defaults for a silo with little memory.</summary>
-    /// <param name="settings">The bound settings.</param>
+    /// <summary>A copy of the settings, with lower defaults for a silo with little memory.</summary>
+    /// <param name="given">The bound settings.</param>
     /// <param name="isGiven">Whether the operator has set the setting of this name.</param>
-    public static void Apply(CoordSettings settings, Func<string, bool> isGiven)
+    public static CoordSettings Fit(CoordSettings given, Func<string, bool> isGiven)
     {
+        CoordSettings settings = given with { };
         MemoryScale memory = settings.Memory;
         var defaults = new CoordSettings();
         foreach (Setting setting in Settings.Where(setting => !isGiven(setting.Path)))
@@ -37,6 +38,8 @@ internal static class MemoryDefaults
             setting.Property.SetValue(
                 settings, Convert.ChangeType(fitted, setting.Property.PropertyType, CultureInfo.InvariantCulture));
         }
+
+        return settings;
     }
 
     /// <summary>Tells the operator of a silo with little memory which values it uses, and if they cannot fit.</summary>

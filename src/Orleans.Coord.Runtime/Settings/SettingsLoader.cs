@@ -54,12 +54,31 @@ internal static class SettingsLoader
     }
 
     /// <summary>Binds section <c>Coord</c>.</summary>
+    /// <param name="configuration">Has the section.</param>
+    /// <param name="start">A new object with the values that the section overrides; null for the defaults.</param>
     /// <exception cref="StartupException">A setting is unknown, has the wrong type, or is out of range.</exception>
-    public static CoordSettings Bind(IConfiguration configuration) => WithPlace(configuration, () =>
+    public static CoordSettings Bind(IConfiguration configuration, CoordSettings? start = null) =>
+        WithPlace(configuration, () => BindSection(configuration, start));
+
+    /// <summary>Binds settings that a program gives by name. If one is given twice, the last one counts.</summary>
+    /// <param name="named">The settings, without the section's name.</param>
+    /// <param name="start">A new object with the values that they override; null for the defaults.</param>
+    /// <exception cref="StartupException">A setting is unknown, has the wrong type, or is out of range.</exception>
+    public static CoordSettings Bind(IEnumerable<KeyValuePair<string, string?>> named, CoordSettings? start = null)
+    {
+        KeyValuePair<string, string?>[] lastFirst = [.. named.Reverse()];
+        SaslUserNames.Check(lastFirst.Select(static pair => pair.Key));
+        IConfigurationBuilder given = new ConfigurationBuilder().AddInMemoryCollection(lastFirst
+            .DistinctBy(pair => pair.Key, StringComparer.OrdinalIgnoreCase)
+            .Select(pair => KeyValuePair.Create("Coord:" + pair.Key, pair.Value)));
+        return Bind(given.Build(), start);
+    }
+
+    private static CoordSettings BindSection(IConfiguration configuration, CoordSettings? start)
     {
         IConfigurationSection section = configuration.GetSection("Coord");
         bool isInStore = new CoordSettings { Storage = section["Storage"]?.Trim() ?? "" }.IsInStore;
-        CoordSettings settings = isInStore ? StoreDefaults.New() : new();
+        CoordSettings settings = start ?? (isInStore ? SettingDefaults.InStore : new());
         if (configuration is IConfigurationRoot root && root.Providers.OfType<SettingsFile>().Any(
             static file => file.TryGet("Coord", out string? value) && !string.IsNullOrEmpty(value)))
         {
@@ -67,24 +86,15 @@ internal static class SettingsLoader
             RequireShape(section, hasParts: true);
         }
 
-        Bind(section, settings);
-        settings.Validate();
-        MemoryDefaults.Apply(settings, name => section[name] is not null);
-        return settings;
-    });
-
-    /// <summary>Binds settings that a program gives by name. If one is given twice, the last one counts.</summary>
-    /// <exception cref="StartupException">A setting is unknown, has the wrong type, or is out of range.</exception>
-    public static CoordSettings Bind(IEnumerable<KeyValuePair<string, string?>> named)
-    {
-        KeyValuePair<string, string?>[] lastFirst = [.. named.Reverse()];
-        SaslUserNames.Check(lastFirst.Select(static pair => pair.Key));
-        return Bind(new ConfigurationBuilder().AddInMemoryCollection(lastFirst
-            .DistinctBy(pair => pair.Key, StringComparer.OrdinalIgnoreCase)
-            .Select(pair => KeyValuePair.Create("Coord:" + pair.Key, pair.Value))).Build());
+        Fill(section, settings);
+        // The other defaults follow from the memory, so a mistake there must be named before they are computed.
+        settings.ValidateMemory();
+        CoordSettings fitted = MemoryDefaults.Fit(settings, name => section[name] is not null);
+        fitted.Validate();
+        return fitted;
     }
 
-    internal static void Bind(IConfigurationSection section, object settings)
+    internal static void Fill(IConfigurationSection section, object settings)
     {
         PropertyInfo[] properties = settings.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance);
         RefuseUnknown(section, [.. properties.Select(p => p.Name)]);
@@ -102,7 +112,7 @@ internal static class SettingsLoader
             }
             else if (Setting.IsGroup(property))
             {
-                Bind(own, property.GetValue(settings)!);
+                Fill(own, property.GetValue(settings)!);
             }
             else if (own.Value is { } text)
             {

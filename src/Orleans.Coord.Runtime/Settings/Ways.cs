@@ -102,6 +102,14 @@ internal static class WaysToRun
                 + "database that keeps the log.");
         }
 
+        if (way.IsIn(Ways.Disks & ~BackupSettings.WaysWithS3)
+            && settings.Backup.To.Contains("://", StringComparison.Ordinal))
+        {
+            throw new StartupException(
+                $"Setting Coord:Backup:To is {settings.Backup.To}, but a silo inside another program can write backups "
+                + "only to a folder.");
+        }
+
         foreach (Setting setting in Setting.All.Where(one => !way.IsIn(one.Declared.Ways) && one.IsChanged(settings)))
         {
             throw new StartupException(

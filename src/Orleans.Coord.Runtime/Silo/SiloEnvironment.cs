@@ -33,10 +33,6 @@ internal sealed record SiloEnvironment
     public SharedByMembers? Shared { get; init; }
 
     /// <summary>Opens the place for backups that the settings name.</summary>
-    public Func<BackupSettings, IBackupStore> OpenBackups { get; init; } = static settings =>
-        settings.To.Contains("://", StringComparison.Ordinal)
-            ? throw new StartupException(
-                $"Setting Coord:Backup:To is {settings.To}, but a silo inside another program can write backups only "
-                + "to a folder.")
-            : new FolderStore(Path.GetFullPath(settings.To));
+    public Func<BackupSettings, IBackupStore> OpenBackups { get; init; } =
+        static settings => new FolderStore(Path.GetFullPath(settings.To));
 }

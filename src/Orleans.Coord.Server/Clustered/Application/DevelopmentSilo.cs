@@ -37,7 +37,7 @@ internal sealed partial class DevelopmentSilo
         }
 
         (options.Members, options.KeyFile, options.DataDirectory) = (_address, KeyFile, Path.Combine(_folder, "data"));
-        options.Settings[nameof(CoordSettings.NamespaceMemoryBytes)] = CoordServerOptions.Text(256 << 20);
+        options.Settings[nameof(CoordSettings.NamespaceMemoryBytes)] = $"{256 << 20}";
     }
 
     /// <summary>Names the folder, before anything listens.</summary>

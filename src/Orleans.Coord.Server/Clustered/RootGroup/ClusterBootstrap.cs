@@ -14,9 +14,6 @@ namespace Orleans.Coord.Server.Clustered;
 /// </summary>
 internal sealed partial class ClusterBootstrap
 {
-    private const int DefaultSiloPort = 11111;
-    private const int DefaultGatewayPort = 30000;
-
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
 
     private readonly ClusterList _list;
@@ -51,7 +48,9 @@ internal sealed partial class ClusterBootstrap
         Settings = placed with
         {
             Join = joins,
-            ClientAddress = hasClientAddress ? given.ClientAddress : hasOneAddress ? placed.SiloAddress : "*",
+            ClientAddress = hasClientAddress ? given.ClientAddress
+                : hasOneAddress ? placed.SiloAddress
+                : SettingDefaults.OnNetwork.ClientAddress,
         };
     }
 
@@ -91,8 +90,8 @@ internal sealed partial class ClusterBootstrap
         return settings with
         {
             SiloAddress = address.ToString(),
-            SiloPort = Choose(settings.SiloPort, DefaultSiloPort),
-            GrainClientPort = Choose(settings.GrainClientPort, DefaultGatewayPort),
+            SiloPort = Choose(settings.SiloPort, SettingDefaults.OnNetwork.SiloPort),
+            GrainClientPort = Choose(settings.GrainClientPort, SettingDefaults.OnNetwork.GrainClientPort),
         };
 
         int Choose(int chosen, int usual) => chosen != 0 ? chosen

@@ -96,7 +96,7 @@ internal sealed partial class ZooCfg
         }
     }
 
-    private static string AddressOf(EnsembleMember member) => ClusterEntry.Format(member.Host, member.PeerPort);
+    private static string AddressOf(EnsembleMember member) => HostPort.Format(member.Host, member.PeerPort);
 
     // A zoo.cfg that was copied from its server names files that are not there. They may have been copied with it.
     private string? Find(string path)
@@ -136,10 +136,10 @@ internal sealed partial class ZooCfg
     {
         foreach ((string address, string key) in own.Clients.Split(';').Zip(["clientPort", "secureClientPort"]))
         {
-            if (address.LastIndexOf(':') is > 0 and int colon)
+            if (HostPort.TryParse(address, out string host, out int? port))
             {
-                _lines.TryAdd(key, line with { Key = key, Value = address[(colon + 1)..] });
-                _lines.TryAdd(key + "Address", line with { Value = address[..colon] });
+                _lines.TryAdd(key, line with { Key = key, Value = $"{port}" });
+                _lines.TryAdd(key + "Address", line with { Value = host });
             }
         }
     }

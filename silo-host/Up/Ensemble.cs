@@ -37,7 +37,7 @@ internal sealed class Ensemble
         _options = options;
         // Silos whose log is in a store find each other there.
         _members = settings.IsInStore ? []
-            : [.. PeerPorts(settings, count, data).Select(static port => ClusterEntry.Format("127.0.0.1", port))];
+            : [.. PeerPorts(settings, count, data).Select(static port => HostPort.Format("127.0.0.1", port))];
         _errors = new string?[count];
         _ready = [.. Enumerable.Range(0, count).Select(
             _ => new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously))];

@@ -59,7 +59,6 @@ public sealed class MemorySharesTests
     private static CoordSettings Silo(long mebibytes, long treeMebibytes = 0)
     {
         var settings = new CoordSettings { MemoryBytes = mebibytes << 20, MaxTreeBytes = treeMebibytes << 20 };
-        settings = MemoryDefaults.Fit(settings, _ => false);
-        return settings;
+        return MemoryDefaults.Fit(settings, _ => false);
     }
 }

@@ -67,9 +67,9 @@ public sealed record CoordMember(long Id, string Specification)
             }
 
             // If there is only a port, or a port at a wildcard address, clients connect to the member's host.
-            int colon = parts[1].LastIndexOf(':');
-            string host = colon < 0 ? "" : parts[1][..colon];
-            return host is "" or "0.0.0.0" or "[::]" ? $"{Host}:{parts[1][(colon + 1)..]}" : parts[1];
+            string address = parts[1].Contains(':', StringComparison.Ordinal) ? parts[1] : $":{parts[1]}";
+            _ = HostPort.TryParse(address, out string host, out int? port);
+            return host is "" or "0.0.0.0" or "::" ? $"{Host}:{port}" : address;
         }
     }
 

@@ -106,7 +106,8 @@ internal sealed class Dialer(CoordClientOptions options, ILogger log)
     }
 
     /// <summary>The server's name in messages. A connect callback does not say which server it reaches.</summary>
-    public string NameOf(DnsEndPoint server) => options.HasCallback ? "the server" : ServerList.NameOf(server);
+    public string NameOf(DnsEndPoint server) =>
+        options.HasCallback ? "the server" : HostPort.Format(server.Host, server.Port);
 
     /// <summary>Notes that a server has accepted the session. The next failures are logged again.</summary>
     public void NoteSuccess() => _said.Clear();

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Net;
 
 namespace Orleans.Coord.Client;
@@ -42,11 +41,6 @@ internal sealed class ServerList
     /// <summary>Makes <see cref="Next"/> return the last server again.</summary>
     public void Again() => _next = (_next + _servers.Length - 1) % _servers.Length;
 
-    /// <summary>A server as a connection string names it.</summary>
-    public static string NameOf(DnsEndPoint server) => string.Create(
-        CultureInfo.InvariantCulture,
-        $"{(server.Host.Contains(':', StringComparison.Ordinal) ? $"[{server.Host}]" : server.Host)}:{server.Port}");
-
     public static ServerList Parse(string connectionString, bool shuffle)
     {
         ArgumentNullException.ThrowIfNull(connectionString);
@@ -72,23 +66,13 @@ internal sealed class ServerList
 
     private static DnsEndPoint ParseServer(string text)
     {
-        string host = text;
-        int port = DefaultPort;
-        int colon = text.LastIndexOf(':');
-        bool inBrackets = text.StartsWith('[');
-        if (colon >= 0 && (!inBrackets || colon > text.IndexOf(']', StringComparison.Ordinal)))
+        bool isValid = HostPort.TryParse(text, out string host, out int? port);
+        // Without brackets, the end of an IPv6 address could be meant as a port.
+        if (host.Length == 0 || (text[0] != '[' && host.Contains(':', StringComparison.Ordinal)))
         {
-            host = text[..colon];
-            if (!int.TryParse(text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out port)
-                || port is < 1 or > 65_535)
-            {
-                throw new FormatException($"'{text}' has no valid port");
-            }
+            throw new FormatException($"'{text}' is not host:port");
         }
 
-        host = inBrackets ? host.Trim('[', ']') : host;
-        return host.Length == 0 || (!inBrackets && host.Contains(':', StringComparison.Ordinal))
-            ? throw new FormatException($"'{text}' is not host:port")
-            : new DnsEndPoint(host, port);
+        return isValid ? new(host, port ?? DefaultPort) : throw new FormatException($"'{text}' has no valid port");
     }
 }

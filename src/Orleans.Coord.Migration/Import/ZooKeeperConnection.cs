@@ -50,10 +50,9 @@ internal sealed class ZooKeeperConnection : IDisposable
     /// <summary>Reads <c>HOST:PORT</c>.</summary>
     public static bool TryParse(string server, out string host, out ushort port)
     {
-        int colon = server.LastIndexOf(':');
-        host = server[..Math.Max(0, colon)].Trim('[', ']');
-        port = 0;
-        return host.Length > 0 && ushort.TryParse(server.AsSpan(colon + 1), out port) && port > 0;
+        bool isValid = HostPort.TryParse(server, out host, out int? given);
+        port = (ushort)(given ?? 0);
+        return isValid && port > 0;
     }
 
     /// <summary>Opens a session.</summary>

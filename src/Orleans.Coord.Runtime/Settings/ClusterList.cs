@@ -11,7 +11,7 @@ internal sealed record ClusterEntry(int Id, string Host, int Port)
     public string Clients { get; init; } = "";
 
     /// <summary><c>host:port</c>, with an IPv6 address in brackets.</summary>
-    public string Address => Format(Host, Port);
+    public string Address => HostPort.Format(Host, Port);
 
     /// <summary>The entry as <c>Coord:Members</c> has it.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Id}={Address}");
@@ -21,9 +21,6 @@ internal sealed record ClusterEntry(int Id, string Host, int Port)
     public EnsembleMember ToMember(string clients) =>
         EnsembleMember.ParseShort(clients.Length == 0 ? $"{this}" : $"{this};{clients}")
         ?? throw new StartupException($"Setting Coord:Cluster has '{Address}', which is not a member's address.");
-
-    public static string Format(string host, int port) => string.Create(
-        CultureInfo.InvariantCulture, $"{(host.Contains(':', StringComparison.Ordinal) ? $"[{host}]" : host)}:{port}");
 }
 
 /// <summary>
@@ -105,25 +102,16 @@ internal sealed class ClusterList
     /// <summary>Reads <c>host</c>, <c>host:port</c>, an IPv6 address, or one in brackets with a port.</summary>
     public static bool TryParseAddress(string text, out string host, out int? port)
     {
-        (host, port) = (text, null);
-        int colon = text.LastIndexOf(':');
-        if (colon > 0 && (text[colon - 1] == ']' || text.IndexOf(':', StringComparison.Ordinal) == colon))
+        if (!HostPort.TryParse(text, out host, out port))
         {
-            if (!ushort.TryParse(
-                text.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture, out ushort own)
-                || own == 0)
-            {
-                return false;
-            }
-
-            (host, port) = (text[..colon], own);
+            return false;
         }
 
         // Host names are written in lower case.
-        host = host.Trim('[', ']').ToLowerInvariant();
+        host = host.ToLowerInvariant();
         return IPAddress.TryParse(host, out IPAddress? address)
             ? !ListenAddress.IsWildcard(address)
-            : host.Length > 0 && host.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
+            : host.All(static c => char.IsAsciiLetterOrDigit(c) || c is '.' or '-' or '_');
     }
 
     /// <summary>The same text for all lists that mean the same.</summary>

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Orleans.Coord.Cli;
 
 /// <summary>A server's address for clients.</summary>
@@ -27,23 +25,9 @@ internal readonly record struct ServerAddress(string Host, int Port)
     }
 
     /// <inheritdoc/>
-    public override string ToString() =>
-        Host.Contains(':', StringComparison.Ordinal) ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
+    public override string ToString() => HostPort.Format(Host, Port);
 
-    private static ServerAddress Parse(string text)
-    {
-        int bracket = text.LastIndexOf(']');
-        int colon = text.LastIndexOf(':');
-        bool hasPort = colon > bracket && (bracket > 0 || text.IndexOf(':', StringComparison.Ordinal) == colon);
-        string host = (hasPort ? text[..colon] : text).Trim('[', ']');
-        int port = DefaultPort;
-        bool isPort = !hasPort
-            || int.TryParse(text[(colon + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out port);
-        if (host.Length == 0 || !isPort || port is < 1 or > ushort.MaxValue)
-        {
-            throw CliException.Usage($"'{text}' is not a server's address. Write HOST:PORT, such as 127.0.0.1:2181.");
-        }
-
-        return new(host, port);
-    }
+    private static ServerAddress Parse(string text) => HostPort.TryParse(text, out string host, out int? port)
+        ? new(host, port ?? DefaultPort)
+        : throw CliException.Usage($"'{text}' is not a server's address. Write HOST:PORT, such as 127.0.0.1:2181.");
 }

@@ -102,13 +102,9 @@ internal static class Ensemble
         // If there are two addresses, the second one is for TLS.
         string[] all = member.Clients.Split(';', StringSplitOptions.RemoveEmptyEntries);
         string text = all.Length == 0 ? "" : withTls ? all[^1] : all[0];
-        if (text.LastIndexOf(':') <= 0)
-        {
-            return null;
-        }
-
-        ServerAddress address = ServerAddress.ParseList(text).Servers[0];
         // A member that listens on all addresses is reached at the host name that the other members use.
-        return address.Host is "0.0.0.0" or "::" ? address with { Host = member.Host } : address;
+        return HostPort.TryParse(text, out string host, out int? port) && port is { } given
+            ? new(host is "0.0.0.0" or "::" ? member.Host : host, given)
+            : null;
     }
 }

@@ -15,7 +15,7 @@ internal sealed partial class DevelopmentSilo
     private readonly string _folder = Path.GetFullPath("coord-data");
 
     // The usual port lets other programs find it. Nothing depends on it, so a second application takes another.
-    private readonly string _address = ClusterEntry.Format("127.0.0.1", FreePorts.Prefer(ClusterList.DefaultPort));
+    private readonly string _address = HostPort.Format("127.0.0.1", FreePorts.Prefer(ClusterList.DefaultPort));
 
     private string KeyFile => Path.Combine(_folder, "ensemble.key");
 

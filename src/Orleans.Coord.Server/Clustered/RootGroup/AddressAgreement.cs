@@ -103,9 +103,9 @@ internal sealed class AddressAgreement(ReplicaId self, IEnumerable<EnsembleMembe
     // Addresses for clients move with their member, unless they name another host.
     private static string ClientsAt(string clients, string oldHost, string newHost) => string.Join(
         ';', clients.Split(';').Select(address =>
-            address.LastIndexOf(':') is > 0 and var colon && address[..colon].Trim('[', ']') is var host
-            && (host == oldHost || IsWildcard(host))
-                ? (newHost.Contains(':', StringComparison.Ordinal) ? $"[{newHost}]" : newHost) + address[colon..]
+            HostPort.TryParse(address, out string host, out int? port) && (host == oldHost || IsWildcard(host))
+            && port is { } kept
+                ? HostPort.Format(newHost, kept)
                 : address));
 
     private EnsembleMember Agreed(EnsembleMember member, View[] views)

@@ -190,7 +190,7 @@ internal sealed partial class ClusterBootstrap
             bool isOwnHost = ListenAddress.IsWildcard(listening) || Settings.SiloAddress == listening.ToString()
                 || (!IPAddress.IsLoopback(listening) && ListenAddress.IsWildcard(ListenAddress.ForSilos(Settings)));
             return Settings.ClientPort == 0 ? ""
-                : ClusterEntry.Format(isOwnHost ? _own.Host : listening.ToString(), Settings.ClientPort);
+                : HostPort.Format(isOwnHost ? _own.Host : listening.ToString(), Settings.ClientPort);
         }
     }
 

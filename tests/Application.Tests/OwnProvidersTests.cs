@@ -101,6 +101,7 @@ public sealed class OwnProvidersTests
     [Theory]
     [InlineData("state", "1 grain states in /zookeeper/orleans/coord/storage/Default")]
     [InlineData("singleton", "singletons' states in /orleans/coord/singletons")]
+    [InlineData("key", "singletons' keys in /orleans/coord/singletons/classes/feed")]
     [InlineData("nothing", null)]
     public async Task A_new_service_id_leaves_data_behind_only_by_name(string stored, string? refusal)
     {
@@ -108,7 +109,8 @@ public sealed class OwnProvidersTests
         Action<ISiloBuilder> member = silo => silo.UseCoordCluster(cluster.Member);
         IHost first = await cluster.StartAsync(member);
         await (stored == "state" ? PurseOf(first).AddAsync(7) : first.Services.GetRequiredService<CoordDataSource>()
-            .CreateValue("/orleans/coord/singletons/feed%2F").SetAsync(new byte[stored == "singleton" ? 1 : 0]));
+            .CreateValue("/orleans/coord/singletons/" + (stored == "key" ? "classes/feed/keys/a" : "feed%2F"))
+            .SetAsync(new byte[stored == "singleton" ? 1 : 0]));
         await cluster.StopAsync(first);
 
         const string Renamed = "--Orleans:ServiceId=shop";
@@ -125,6 +127,15 @@ public sealed class OwnProvidersTests
 
         // Once it has data of its own, it needs the option no longer.
         Assert.Equal(2, await PurseOf(await cluster.StartAsync(member, Renamed)).AddAsync(1));
+    }
+
+    [Fact]
+    public async Task A_bucket_for_backups_is_refused_before_the_host_is_built()
+    {
+        await using var cluster = new OwnCluster();
+        Exception refusal = Assert.Throws<CoordServerException>(() => cluster.Build(silo => silo.UseCoordCluster(
+            cluster.Member + (Action<CoordClusterOptions>)(options => options.Settings["Backup:To"] = "s3://a/b"))));
+        Assert.Contains("only to a folder", refusal.Message);
     }
 
     [Fact]

@@ -1,4 +1,5 @@
 using Orleans.Coord.Client;
+using Orleans.Coord.Client.Hosting;
 
 namespace Orleans.Coord.Server.Clustered;
 
@@ -112,12 +113,20 @@ internal sealed class LeftBehindData(string serviceId, CoordClusterProviders use
             }
         }
 
-        string singletons = $"{OfSingletons}/{service}/singletons";
-        foreach (string name in await NamesAsync(client, singletons, cancelled))
+        var singletons = new SingletonPaths($"{OfSingletons}/{service}/singletons");
+        foreach (string name in await NamesAsync(client, singletons.Root, cancelled))
         {
-            if (await client.ExistsAsync($"{singletons}/{name}", cancelled) is { DataLength: > 0 })
+            if (await client.ExistsAsync($"{singletons.Root}/{name}", cancelled) is { DataLength: > 0 })
             {
-                return $"singletons' states in {singletons}";
+                return $"singletons' states in {singletons.Root}";
+            }
+        }
+
+        foreach (string name in await NamesAsync(client, singletons.Classes, cancelled))
+        {
+            if (await client.ExistsAsync($"{singletons.Classes}/{name}/keys", cancelled) is { NumChildren: > 0 })
+            {
+                return $"singletons' keys in {singletons.Classes}/{name}";
             }
         }
 

@@ -7,7 +7,7 @@ using Orleans.Storage;
 namespace Application.Tests;
 
 /// <summary>Grain states in an ensemble to which the silos log in by certificates.</summary>
-public sealed class CertificateLoginTests : IAsyncLifetime
+public sealed class CertificateLoginTests : IAsyncLifetime, IAsyncDisposable
 {
     private const string Section = "--Orleans:GrainStorage:Default";
 
@@ -41,7 +41,9 @@ public sealed class CertificateLoginTests : IAsyncLifetime
         });
     }
 
-    public async Task DisposeAsync()
+    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
+
+    public async ValueTask DisposeAsync()
     {
         await _hosts.DisposeAsync();
         await _server.DisposeAsync();

@@ -16,7 +16,7 @@ internal sealed class Jobs(Cell cell) : ICoordJob
         cell.AddClient(builder.Services.AddSingleton(clock).AddSingleton(new Jobs(cell)));
         for (int job = 0; job < cell.Size; job++)
         {
-            builder.Services.AddCoordJob<Jobs>("* * * * * *", options => options.Name = $"{cell.Path[1..]}-{job}");
+            builder.Services.AddCoordJob<Jobs>($"{cell.Path[1..]}-{job}", "* * * * * *");
         }
 
         await builder.Build().RunAsync(end);

@@ -30,8 +30,8 @@ public static class CoordHealthChecksBuilderExtensions
     }
 
     /// <summary>
-    /// Adds a check that fails while one of the jobs that this application has added has failed or is overdue. All
-    /// hosts of a job fail it together, so do not restart them or take them out of service because of it.
+    /// Adds a check that fails while one of the jobs that this application has added has failed, is overdue or
+    /// cannot run. All hosts of a job fail it together, so do not restart them or take them out of service for it.
     /// </summary>
     /// <param name="builder">The application's health checks.</param>
     /// <param name="name">The check's name.</param>
@@ -46,8 +46,7 @@ public static class CoordHealthChecksBuilderExtensions
         ArgumentNullException.ThrowIfNull(builder);
         return builder.Add(new HealthCheckRegistration(
             name,
-            static provider => new JobsHealthCheck(provider.GetServices<AddedJob>().Select(job =>
-                (job.Name, new CoordJobs(CoordServiceCollectionExtensions.SourceOf(provider, job.ClientKey))))),
+            static provider => new JobsHealthCheck(provider.GetService<JobService>()?.Jobs ?? []),
             failureStatus ?? HealthStatus.Degraded,
             tags));
     }

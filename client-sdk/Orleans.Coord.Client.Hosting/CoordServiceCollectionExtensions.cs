@@ -122,7 +122,7 @@ public static class CoordServiceCollectionExtensions
         services.AddKeyedSingleton(key, (provider, _) =>
             new CoordDataSource(provider.GetRequiredService<IOptionsMonitor<CoordClientOptions>>().Get(name)));
         services.AddKeyedSingleton(key, (provider, _) => new CoordServiceDirectory(SourceOf(provider, key)));
-        services.AddKeyedSingleton(key, (provider, _) => new CoordJobs(SourceOf(provider, key)));
+        services.AddKeyedSingleton(key, (provider, _) => CoordJobs.Of(SourceOf(provider, key), provider, key));
         services.AddKeyedSingleton(key, (provider, _) => new CoordNamespaces(SourceOf(provider, key).Options));
         if (key is null)
         {

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -10,7 +9,7 @@ namespace Orleans.Coord.Client.Hosting;
 /// when the leader stops, loses its session or ends its term. It uses the client's log.
 /// </summary>
 /// <remarks>
-/// When the host stops, all of its leader services and jobs are cancelled together. They hand over before any service's
+/// When the host stops, all of its leader services are cancelled together. They hand over before any service's
 /// <c>StopAsync</c> runs, because the session may run through this host's silo.
 /// </remarks>
 /// <param name="source">Provides the sessions.</param>
@@ -19,13 +18,9 @@ namespace Orleans.Coord.Client.Hosting;
 public abstract class LeaderBackgroundService(CoordDataSource source, string path, string? candidate = null)
     : BackgroundService, IHostedLifecycleService
 {
-    // One source for each host. A derived class gives us no access to the host's services, but a host starts all of
-    // them with the same token. The token's wait handle stands for it, because a key must be an object.
-    private static readonly ConditionalWeakTable<WaitHandle, CancellationTokenSource> HostStops = new();
-
+    private readonly HostStop _hostStop = new();
     private readonly string _candidate = candidate ?? Environment.MachineName;
     private ILogger _log = NullLogger.Instance;
-    private CancellationTokenSource? _hostStops;
 
     /// <summary>How the election names its znodes. Override it to share the election with another library.</summary>
     protected virtual LockLayout Layout => LockLayout.Kazoo;
@@ -45,28 +40,16 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     /// <param name="error">What <see cref="LeadAsync"/> threw.</param>
     protected virtual bool StandsAgainAfter(Exception error) => error is CoordException or TimeoutException;
 
-    // Runs before each candidacy.
-    private protected virtual Task PrepareAsync(CoordClient client, CancellationToken stoppingToken) =>
-        Task.CompletedTask;
+    // Whether to log an error that has ended a candidacy or a term.
+    private protected virtual bool IsNews(Exception error) => true;
 
-    Task IHostedLifecycleService.StartingAsync(CancellationToken cancellationToken)
-    {
-        _hostStops = cancellationToken.CanBeCanceled ? HostStops.GetOrCreateValue(cancellationToken.WaitHandle) : new();
-        return Task.CompletedTask;
-    }
+    Task IHostedLifecycleService.StartingAsync(CancellationToken cancellationToken) =>
+        _hostStop.StartingAsync(cancellationToken);
 
     Task IHostedLifecycleService.StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    // The host calls this for one service after the other. So the first one cancels all, before it waits.
-    async Task IHostedLifecycleService.StoppingAsync(CancellationToken cancellationToken)
-    {
-        if (_hostStops is { } all)
-        {
-            await TokenThreads.CancelAsync(all).ConfigureAwait(false);
-            await (ExecuteTask ?? Task.CompletedTask).WaitAsync(cancellationToken)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
+    Task IHostedLifecycleService.StoppingAsync(CancellationToken cancellationToken) =>
+        _hostStop.StoppingAsync(ExecuteTask, cancellationToken);
 
     Task IHostedLifecycleService.StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -75,9 +58,7 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     {
         _log = source.LoggerFactory?.CreateLogger(GetType()) ?? _log;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
-        // Each service's callbacks get a thread of their own, so that one that blocks delays no other service.
-        using CancellationTokenRegistration link =
-            _hostStops?.Token.Register(() => _ = TokenThreads.CancelAsync(stop)) ?? default;
+        using CancellationTokenRegistration link = _hostStop.Link(stop);
         TimeProvider clock = source.Options.TimeProvider;
         var pace = new TermPace();
         try
@@ -104,7 +85,6 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
         try
         {
             await client.WaitForConnectedAsync(stoppingToken).ConfigureAwait(false);
-            await PrepareAsync(client, stoppingToken).ConfigureAwait(false);
             await election.RunAsync(
                 (leadership, lost) => term = LeadOneTermAsync(leadership, lost, stoppingToken), stoppingToken)
                 .ConfigureAwait(false);
@@ -119,11 +99,17 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
         }
         catch (Exception e) when (term?.IsFaulted != true && e is SessionLostException or ObjectDisposedException)
         {
-            HostingLog.SessionLost(_log, _candidate, path);
+            if (IsNews(e))
+            {
+                HostingLog.SessionLost(_log, _candidate, path);
+            }
         }
         catch (CoordException e) when (term?.IsFaulted != true)
         {
-            HostingLog.CannotStand(_log, _candidate, path, e);
+            if (IsNews(e))
+            {
+                HostingLog.CannotStand(_log, _candidate, path, e);
+            }
         }
     }
 
@@ -145,7 +131,10 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
         }
         catch (Exception e) when (StandsAgainAfter(e))
         {
-            HostingLog.TermFailed(_log, _candidate, path, e);
+            if (IsNews(e))
+            {
+                HostingLog.TermFailed(_log, _candidate, path, e);
+            }
         }
     }
 }

@@ -45,7 +45,8 @@ builder.UseOrleans(silo =>
     silo.AddCoordSingleton<Counter>();
     silo.UseCoordLeaseProvider();
 });
-builder.Services.AddCoordJob<Tick>("* * * * * *", job => (job.Missed, job.Retries) = (MissedOccurrences.All, 10));
+builder.Services.AddCoordJob<Tick>(
+    "Tick", "* * * * * *", job => (job.Missed, job.Retries) = (MissedOccurrences.All, 10));
 
 using IHost host = builder.Build();
 await host.StartAsync();

@@ -33,8 +33,8 @@ builder.UseOrleans(silo => silo
     .ConfigureEndpoints(IPAddress.Loopback, given.GetValue("port", 11111), gatewayPort: 0)
     .AddRedisGrainStorage("coord", store => (store.ConfigurationOptions, store.DeleteStateOnClear) = (redis, true))
     .AddCoord(coord => (coord.GrainStorage, coord.ClientPort) = ("coord", given.GetValue("clientPort", 2181))));
-builder.Services.AddCoordJob<Stock>("*/2 * * * * *");
-builder.Services.AddCoordJob<Report>("0 3 * * *", job => job.Timeout = TimeSpan.FromHours(1));
+builder.Services.AddCoordJob<Stock>("Stock", "*/2 * * * * *");
+builder.Services.AddCoordJob<Report>("Report", "0 3 * * *", job => job.Timeout = TimeSpan.FromHours(1));
 builder.Services.AddHealthChecks().AddCoordJobs();
 builder.Services.AddOpenTelemetry().WithMetrics(metrics => metrics.AddCoordInstrumentation().AddPrometheusExporter());
 builder.Services.AddAuthorization().AddAuthentication().AddCookie(cookie => cookie.LoginPath = "/login");

@@ -114,7 +114,7 @@ internal abstract class RecipeBook
     public void Jobs(IHostApplicationBuilder builder)
     {
         builder.Services.AddCoordClient();
-        builder.Services.AddCoordJob<Report>("0 3 * * *", job => job.TimeZone = "Europe/Berlin");
+        builder.Services.AddCoordJob<Report>("Report", "0 3 * * *", job => job.TimeZone = "Europe/Berlin");
     }
 
     public CoordQueue QueueWithRetries(CoordClient client)

@@ -37,7 +37,7 @@ builder.UseOrleans(silo =>
         .AddCoord(coord => coord.GrainStorage = "coord")
         .AddCoordSingleton<Counter>();
 });
-builder.Services.AddCoordJob<Tick>("* * * * * *");
+builder.Services.AddCoordJob<Tick>("Tick", "* * * * * *");
 builder.Services.AddHostedService<Holder>();
 builder.Services.AddHealthChecks().AddCoordOwner();
 

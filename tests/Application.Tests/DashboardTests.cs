@@ -45,7 +45,8 @@ public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
     public async Task An_operator_frees_a_lock_and_steers_a_job(string way)
     {
         CoordDataSource coord = await StartAsync(way);
-        await ServeAsync(coord, services: static all => all.AddCoordJob<Failing>("@yearly", job => job.Retries = 0));
+        await ServeAsync(
+            coord, services: static all => all.AddCoordJob<Failing>("Failing", "@yearly", job => job.Retries = 0));
         await using CoordHandle stuck = await coord.CreateLock("/locks/a").AcquireAsync();
         Task<CoordHandle> waiting = coord.CreateLock("/locks/a").AcquireAsync();
         JsonNode holder = (await AskAsync("locks?path=/locks")).Body["locks"]![0]!["holders"]![0]!;

@@ -30,11 +30,14 @@ public sealed class BlobGrain([PersistentState("blob")] IPersistentState<Purse> 
 public sealed class CountingJob : ICoordJob
 {
     private int _runs;
+    private int _runsByKey;
 
     public int Runs => Volatile.Read(ref _runs);
 
+    public int RunsByKey => Volatile.Read(ref _runsByKey);
+
     public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
-        Task.FromResult(Interlocked.Increment(ref _runs));
+        Task.FromResult(Interlocked.Increment(ref run.Key is null ? ref _runs : ref _runsByKey));
 }
 
 /// <summary>Grain states have filled the tree of an application's own cluster.</summary>
@@ -50,6 +53,7 @@ public sealed class FullTreeTests
         await using var cluster = new OwnCluster();
         var job = new CountingJob();
         IHost member = await StartAsync(isMember: true);
+        await member.Services.GetRequiredService<CoordJobs>().ScheduleAsync("ByKey", "early", "* * * * * *");
         int stored = 0;
         Exception? failure;
         while ((failure = await Record.ExceptionAsync(() => BlobOf(member, stored).WriteAsync(Blob))) is null)
@@ -70,8 +74,10 @@ public sealed class FullTreeTests
 
         await further.Services.GetRequiredService<IGrainFactory>().GetGrain<IFeedGrain>(0)
             .WriteAsync(new FeedState { Position = 7 });
-        int runs = job.Runs;
-        await Eventually.TrueAsync(() => job.Runs > runs + 1, "the job runs");
+        await Assert.ThrowsAsync<CoordException>(
+            () => further.Services.GetRequiredService<CoordJobs>().ScheduleAsync("ByKey", "late", "@daily"));
+        (int runs, int byKey) = (job.Runs, job.RunsByKey);
+        await Eventually.TrueAsync(() => job.Runs > runs + 1 && job.RunsByKey > byKey + 1, "the jobs run");
         AcquireLeaseResult[] leases = await further.Services.GetRequiredService<ILeaseProvider>()
             .Acquire("queues", [new LeaseRequest("first", TimeSpan.FromHours(1))]);
         Assert.Equal(ResponseCode.OK, Assert.Single(leases).StatusCode);
@@ -89,7 +95,8 @@ public sealed class FullTreeTests
             });
             silo.Configure<CoordGrainStorageOptions>(storage => storage.DeleteStateOnClear = deletes);
             silo.AddCoordSingleton<FeedGrain>().UseCoordLeaseProvider();
-            silo.Services.AddSingleton<FeedRuns>().AddSingleton(job).AddCoordJob<CountingJob>("* * * * * *");
+            silo.Services.AddSingleton<FeedRuns>().AddSingleton(job)
+                .AddCoordJob<CountingJob>("CountingJob", "* * * * * *").AddCoordJobByKey<CountingJob>("ByKey");
         });
 
         static IBlobGrain BlobOf(IHost silo, int key) =>

@@ -16,7 +16,7 @@ public sealed class HandOverTests
         IHost? member = kind == "member" ? null : await StartMemberAsync();
         IHost host = await cluster.StartAsync(silo => silo
             .UseCoordCluster(member is null ? cluster.Member : cluster.Further).Services
-            .AddCoordJob<CountingJob>("* * * * * *")
+            .AddCoordJob<CountingJob>("CountingJob", "* * * * * *")
             .Insert(0, ServiceDescriptor.Singleton<IHostedService, Leader>()));
         await Eventually.TrueAsync(async () => await LeaderAsync(host, "/leader") is not null, "the service leads");
 

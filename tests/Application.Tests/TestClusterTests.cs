@@ -67,7 +67,7 @@ public sealed class TestClusterTests
     {
         silo.UseCoordCluster("a.example,b.example,c.example", "ensemble.key", "/var/lib/shop/coord")
             .AddCoordSingleton<FeedGrain>();
-        silo.Services.AddSingleton(_runs).AddSingleton(_job).AddCoordJob<CountingJob>("* * * * * *");
+        silo.Services.AddSingleton(_runs).AddSingleton(_job).AddCoordJob<CountingJob>("CountingJob", "* * * * * *");
     }
 
     private sealed class AsInProduction : ISiloConfigurator

@@ -50,7 +50,7 @@ builder.UseOrleans(silo => silo
     })
     .Configure<CoordGrainStorageOptions>(storage => storage.DeleteStateOnClear = given.GetValue<bool>("soak"))
     .AddCoordSingleton<Importer>());
-builder.Services.AddCoordJob<Tick>("* * * * * *");
+builder.Services.AddCoordJob<Tick>("Tick", "* * * * * *");
 bool hasHolders = given.GetValue<bool>("holders");
 if (hasHolders)
 {

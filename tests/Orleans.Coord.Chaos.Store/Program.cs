@@ -64,7 +64,7 @@ builder.UseOrleans(silo =>
     if (!isIdle)
     {
         silo.AddCoordSingleton<Importer>();
-        silo.Services.AddCoordJob<Tick>("* * * * * *");
+        silo.Services.AddCoordJob<Tick>("Tick", "* * * * * *");
     }
 });
 builder.Services.AddFailingStart(given);

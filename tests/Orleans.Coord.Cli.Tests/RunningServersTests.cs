@@ -133,18 +133,26 @@ public sealed class RunningServersTests : IDisposable
     }
 
     [Fact]
-    public async Task A_run_on_an_older_host_is_not_broken_by_a_pause()
+    public async Task A_job_by_key_has_one_row_and_each_key_can_be_steered()
     {
         await using CoordTestServer server = await CoordTestServer.StartAsync();
-        await using CoordClient client = await server.ConnectAsync(_patient);
-        var state = new CoordValue(client, "/scheduled-jobs/Report");
-        await state.SetAsync("""
-            {"schedule":"@daily","timeZone":"UTC","after":"2020-01-01T00:00:00Z","last":{"runner":"old",
-            "scheduledFor":"2020-01-02T00:00:00Z","startedAt":"2020-01-02T00:00:00Z","outcome":"running"}}
-            """u8.ToArray());
+        await using CoordDataSource source = server.CreateDataSource(_patient);
+        await source.Current.EnsurePathAsync("/scheduled-jobs/Invoice/keys");
+        await source.CreateGroup("/scheduled-jobs/#hosts").JoinAsync("one", "Invoice"u8.ToArray());
+        var jobs = new Client.Hosting.CoordJobs(source);
+        await jobs.ScheduleAsync("Invoice", "acme/eu", "@yearly", "Europe/Berlin");
+        await jobs.ScheduleAsync("Invoice", "globex", "@yearly");
         _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
-        Assert.Equal(ExitCode.Conflict, await RunAsync("jobs", "--pause", "Report"));
-        Assert.Contains("Pause it after this run", Said, StringComparison.Ordinal);
+
+        Assert.True(await RunAsync("jobs", "--pause", "Invoice", "--key", "acme/eu") == ExitCode.Ok, Said);
+        Assert.True(await RunAsync("jobs") == ExitCode.Ok, Said);
+        Assert.Matches(@"Invoice\s+2\s+0\s+0\s+1\s+[\d-]+ [\d:]+ [+-]\d\d:\d\d\s+1", Said);
+        Assert.True(await RunAsync("jobs", "--keys", "Invoice") == ExitCode.Ok, Said);
+        Assert.Matches(@"acme/eu\s+@yearly Europe/Berlin.*paused by", Said);
+        Assert.Equal(ExitCode.Failed, await RunAsync("jobs", "--run", "Invoice"));
+        Assert.Contains("Name one with --key", Said, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Failed, await RunAsync("jobs", "--history", "Invoice", "--key", "nobody"));
+        Assert.Equal(ExitCode.Usage, await RunAsync("jobs", "--history", "Invoice", "--key", new('k', 2000)));
     }
 
     [Fact]
@@ -163,10 +171,9 @@ public sealed class RunningServersTests : IDisposable
         Assert.True(await RunAsync("jobs", "/shop", "--pause", "Report") == ExitCode.Ok, Said);
         Assert.True(await RunAsync("jobs", "/shop") == ExitCode.Ok, Said);
         Assert.Contains($"paused by {Environment.UserName}@", Said, StringComparison.Ordinal);
-        Assert.Equal(ExitCode.Conflict, await RunAsync("jobs", "/shop", "--run", "Report"));
-        Assert.Contains("is of an older release", Said, StringComparison.Ordinal);
-        await state.SetAsync(Encoding.UTF8.GetBytes((await state.GetAsync())!.GetText()
-            .Replace("\"paused\"", "\"takesOrders\":true,\"paused\"", StringComparison.Ordinal)));
+        Assert.True(await RunAsync("jobs", "/shop", "--run", "Report") == ExitCode.Ok, Said);
+        Assert.True(await RunAsync("jobs", "/shop", "--withdraw", "Report") == ExitCode.Ok, Said);
+        Assert.Equal(ExitCode.Conflict, await RunAsync("jobs", "/shop", "--withdraw", "Report"));
         Assert.True(await RunAsync("jobs", "/shop", "--run", "Report") == ExitCode.Ok, Said);
         Assert.Equal(ExitCode.Conflict, await RunAsync("jobs", "/shop", "--run", "Report"));
         Assert.True(await RunAsync("jobs", "/shop", "--resume", "Report") == ExitCode.Ok, Said);

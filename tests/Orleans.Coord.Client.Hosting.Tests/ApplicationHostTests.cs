@@ -43,7 +43,7 @@ public sealed class ApplicationHostTests : WithOneServer, IDisposable
         builder.Services.AddSingleton<ILoggerFactory>(_log)
             .AddCoordClient(settings.GetSection("Coord"), options => options.ConnectionString = Server.ConnectionString)
             .Configure<CoordClientOptions>(settings.GetSection("Bound"))
-            .AddCoordJob<Idle>("@yearly", settings.GetSection("Job").Bind);
+            .AddCoordJob<Idle>("Idle", "@yearly", settings.GetSection("Job").Bind);
         ((IConfigurationBuilder)settings).Add(new CoordConfigurationSource
         {
             Client = new() { ConnectionString = Server.ConnectionString },

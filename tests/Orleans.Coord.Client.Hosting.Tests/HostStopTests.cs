@@ -22,14 +22,14 @@ public sealed class HostStopTests : WithOneServer, IDisposable
     {
         Action<IServiceCollection>[] parts =
         [
-            static services => services.AddCoordJob<Stubborn>(EverySecond),
-            static services => services.AddCoordJob<Obedient>(EverySecond),
+            static services => services.AddCoordJob<Stubborn>("Stubborn", EverySecond),
+            static services => services.AddCoordJob<Obedient>("Obedient", EverySecond, NoGrace),
             static services => services.AddHostedService<Leader>(),
         ];
         using IHost host = Build(Server.ConnectionString, isAddedLast ? [.. Enumerable.Reverse(parts)] : parts);
         using IHost bystander = Build(
             Server.ConnectionString,
-            static services => services.AddCoordJob<Obedient>(EverySecond, static job => job.Name = "Bystander"));
+            static services => services.AddCoordJob<Obedient>("Bystander", EverySecond, NoGrace));
         await host.StartAsync();
         await bystander.StartAsync();
         await Eventually.TrueAsync(() => _runs.Count == 3, "all jobs run");
@@ -86,7 +86,8 @@ public sealed class HostStopTests : WithOneServer, IDisposable
         Assert.DoesNotContain(_log.Entries, static entry => entry.Text.Contains("was interrupted"));
 
         static void AddJob(IServiceCollection services) => services
-            .AddCoordJob<Obedient>(EverySecond, static job => job.AtMostOnce = true);
+            .AddCoordJob<Obedient>(
+                "Obedient", EverySecond, static job => (job.AtMostOnce, job.StopGrace) = (true, default));
     }
 
     [Fact]
@@ -95,7 +96,7 @@ public sealed class HostStopTests : WithOneServer, IDisposable
         for (int round = 0; round < 30; round++)
         {
             using IHost host = Build(Server.ConnectionString, static services =>
-                services.AddCoordJob<Obedient>("@yearly").AddHostedService<Leader>());
+                services.AddCoordJob<Obedient>("Obedient", "@yearly").AddHostedService<Leader>());
             await host.StartAsync();
             for (int trip = 0; trip < round % 6; trip++)
             {
@@ -109,6 +110,8 @@ public sealed class HostStopTests : WithOneServer, IDisposable
 
         Assert.DoesNotContain(_log.Entries, static entry => entry.Level >= LogLevel.Error);
     }
+
+    private static void NoGrace(CoordJobOptions job) => job.StopGrace = TimeSpan.Zero;
 
     private IHost Build(string servers, params Action<IServiceCollection>[] parts)
     {

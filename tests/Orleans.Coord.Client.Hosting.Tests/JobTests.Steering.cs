@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using System.Text.Json.Nodes;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -11,7 +12,17 @@ public sealed partial class JobTests
 {
     private const string Name = "Report";
 
-    private CoordJobs Jobs => new(Source);
+    private ServiceProvider? _operator;
+
+    // An operator's process, which has the test's clock but no job.
+    private CoordJobs Jobs => LazyInitializer.EnsureInitialized(ref _operator, () => new ServiceCollection()
+        .AddSingleton<TimeProvider>(_clock)
+        .AddCoordClient(options =>
+        {
+            PatientClient.Configure(options);
+            options.ConnectionString = Server.ConnectionString;
+        })
+        .BuildServiceProvider()).GetRequiredService<CoordJobs>();
 
     [Fact]
     public async Task A_pause_outlives_the_hosts_and_a_new_schedule_and_allows_a_run_by_hand()
@@ -141,19 +152,7 @@ public sealed partial class JobTests
     {
         const string Measured = "Measured";
         var seen = new ConcurrentQueue<string>();
-        using var meters = new MeterListener();
-        meters.InstrumentPublished = static (instrument, listener) =>
-        {
-            if (instrument.Name.StartsWith("coord.job.", StringComparison.Ordinal))
-            {
-                listener.EnableMeasurementEvents(instrument);
-            }
-        };
-        meters.SetMeasurementEventCallback<double>(
-            (metric, _, tags, _) => seen.Enqueue($"{metric.Name} {tags[0].Value} {tags[1].Value}"));
-        meters.SetMeasurementEventCallback<int>(
-            (metric, value, tags, _) => seen.Enqueue($"{metric.Name} {tags[0].Value} {value}"));
-        meters.Start();
+        using MeterListener meters = Listen(seen);
         using var spans = new ActivityListener
         {
             ShouldListenTo = static source => source.Name == CoordClient.TelemetryName,
@@ -163,19 +162,121 @@ public sealed partial class JobTests
         ActivitySource.AddActivityListener(spans);
 
         _journal.Work = static (_, _) => throw new IOException("Full");
-        await using Running host = await StartAsync("@hourly", static job => (job.Name, job.Retries) = (Measured, 0));
+        await using Running host = await StartAsync(
+            static all => all.AddCoordJob<Report>(Measured, "@hourly", static job => job.Retries = 0));
         await Eventually.TrueAsync(async () => await Jobs.GetAsync(Measured) is not null, "the job has a state");
         await host.Jobs.RunNowAsync(Measured);
-        await Eventually.TrueAsync(
-            () =>
-            {
-                meters.RecordObservableInstruments();
-                return seen.Contains($"coord.job.failed {Measured} 1");
-            },
-            "the gauge");
+        await MeasuredAsync(meters, seen, $"coord.job.failed {Measured} 1");
         Assert.Contains($"coord.job.run.duration {Measured} failed", seen);
         Assert.Contains($"job {Measured} Error IOException: Full", seen);
     }
+
+    [Fact]
+    public async Task An_order_applies_to_what_its_sender_saw()
+    {
+        await using Running host = await StartAsync("@hourly");
+        await NextIsAsync(Hour(13));
+        CoordJobStatus seen = (await Jobs.GetAsync(Name))!;
+        _clock.SetUtcNow(Hour(13));
+        await RanAsync(Hour(13), "succeeded");
+        _clock.SetUtcNow(At("2030-03-29 13:10"));
+        Assert.True(await Jobs.RunNowAsync(seen));
+        await RanAsync(At("2030-03-29 13:10"), "succeeded");
+        Assert.False(await Jobs.RunNowAsync(seen));
+
+        await Jobs.PauseAsync(Name);
+        seen = (await Jobs.GetAsync(Name))!;
+        Assert.True(await Jobs.ResumeAsync(seen));
+        _clock.Advance(TimeSpan.FromSeconds(1));
+        await Jobs.PauseAsync(Name);
+        Assert.False(await Jobs.ResumeAsync(seen));
+        Assert.Equal(2, _journal.Runs.Count);
+    }
+
+    [Fact]
+    public async Task A_request_that_waits_for_a_host_can_be_withdrawn()
+    {
+        await using (await StartAsync("@hourly"))
+        {
+            await NextIsAsync(Hour(13));
+        }
+
+        await Jobs.RunNowAsync(Name);
+        CoordJobStatus first = (await Jobs.GetAsync(Name))!;
+        Assert.True(await Jobs.WithdrawAsync(first));
+        await Jobs.RunNowAsync(Name);
+        Assert.False(await Jobs.WithdrawAsync(first));
+        Assert.True(await Jobs.WithdrawAsync((await Jobs.GetAsync(Name))!));
+
+        await using Running host = await StartAsync("@hourly");
+        _clock.SetUtcNow(Hour(13));
+        await RanAsync(Hour(13), "succeeded");
+        Assert.Null(Assert.Single(_journal.Runs).RequestedBy);
+    }
+
+    [Fact]
+    public async Task A_pause_of_the_last_release_goes_on_in_a_form_that_both_read()
+    {
+        await Source.CreateValue(Path).SetAsync("""
+            {"steered":{"schedule":"@hourly","timeZone":"UTC","after":"2030-03-29T09:00:00+00:00","next":
+            "2030-03-29T10:00:00+00:00","last":{"scheduledFor":"2030-03-29T09:00:00+00:00","attempt":1,"failures":0,
+            "runner":"web:1","startedAt":"2030-03-29T09:00:00+00:00","outcome":"succeeded"},"takesOrders":true,
+            "paused":{"by":"ann","at":"2030-03-29T09:30:00+00:00"}}}
+            """u8.ToArray());
+        await using Running host = await StartAsync("@hourly");
+        await Jobs.RunNowAsync(Name);
+        await RanAsync(Hour(12), "succeeded");
+        JsonNode state = await StateAsync();
+        Assert.Equal(
+            ("ann", true, "web:1"),
+            ((string?)state["paused"]!["by"], (bool?)state["takesOrders"], (string?)state["earlier"]![0]!["runner"]));
+        Assert.Single(_journal.Runs);
+    }
+
+    [Fact]
+    public async Task A_run_is_recorded_after_a_tool_of_the_last_release_has_rewritten_its_claim()
+    {
+        _journal.Work = async (_, token) =>
+        {
+            JsonNode state = await StateAsync();
+            Assert.True(state["last"]!.AsObject().Remove("host"));
+            await Other.SetAsync(Path, Bytes(state.ToJsonString()), cancellationToken: token);
+        };
+        await using Running host = await StartAsync("@hourly");
+        await NextIsAsync(Hour(13));
+        _clock.SetUtcNow(Hour(13));
+        await RanAsync(Hour(13), "succeeded");
+        Assert.Single(_journal.Runs);
+    }
+
+    private static MeterListener Listen(ConcurrentQueue<string> seen)
+    {
+        var meters = new MeterListener
+        {
+            InstrumentPublished = static (instrument, listener) =>
+            {
+                if (instrument.Name.StartsWith("coord.job.", StringComparison.Ordinal))
+                {
+                    listener.EnableMeasurementEvents(instrument);
+                }
+            },
+        };
+        meters.SetMeasurementEventCallback<double>(
+            (metric, _, tags, _) => seen.Enqueue($"{metric.Name} {tags[0].Value} {tags[1].Value}"));
+        meters.SetMeasurementEventCallback<int>(
+            (metric, value, tags, _) => seen.Enqueue($"{metric.Name} {tags[0].Value} {value}"));
+        meters.Start();
+        return meters;
+    }
+
+    private static Task MeasuredAsync(MeterListener meters, ConcurrentQueue<string> seen, string line) =>
+        Eventually.TrueAsync(
+            () =>
+            {
+                meters.RecordObservableInstruments();
+                return seen.Contains(line);
+            },
+            line);
 
     private static async Task<(HealthStatus Status, string? Text)> HealthAsync(Running host)
     {

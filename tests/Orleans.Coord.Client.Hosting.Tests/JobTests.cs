@@ -13,16 +13,22 @@ namespace Orleans.Coord.Client.Hosting.Tests;
 public sealed partial class JobTests : WithOneServer, IDisposable
 {
     private const string Path = "/scheduled-jobs/Report";
+    private static readonly Action<CoordJobOptions> WithoutGrace = static job => job.StopGrace = TimeSpan.Zero;
     private readonly FakeTimeProvider _clock = new(At("2030-03-29 12:00"));
     private readonly Journal _journal = new();
     private readonly TestLog _log = new();
 
-    public void Dispose() => _log.Dispose();
+    public void Dispose()
+    {
+        _operator?.Dispose();
+        _log.Dispose();
+    }
 
     [Theory]
     // 02:30 does not exist in Berlin on 31 March, and exists twice on 27 October.
     [InlineData("30 2 * * *", "2030-03-29 12:00", "2030-03-30 01:30", "2030-03-31 01:00", "2030-04-01 00:30")]
     [InlineData("30 2 * * *", "2030-10-25 12:00", "2030-10-26 00:30", "2030-10-27 00:30", "2030-10-28 01:30")]
+    [InlineData("0 30 2 ? * SUN#5", "2030-03-29 12:00", "2030-03-31 01:00")]
     [InlineData("30 * * * *", "2030-10-26 23:45", "2030-10-27 00:30", "2030-10-27 01:30", "2030-10-27 02:30")]
     public async Task Daylight_saving_neither_drops_nor_doubles_a_run(string cron, string start, params string[] runs)
     {
@@ -163,37 +169,33 @@ public sealed partial class JobTests : WithOneServer, IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task A_second_class_of_the_same_name_is_refused_unless_it_names_the_job(bool isOfAnOlderHost)
+    public async Task Another_application_is_refused_unless_it_shares_the_job(bool isOfTheLastRelease)
     {
-        if (isOfAnOlderHost)
+        if (isOfTheLastRelease)
         {
-            await Source.CreateElection($"{Path}/runners", $"web:1 runs {ClassOf<Report>()}").CampaignAsync();
+            await Source.CreateValue($"{Path}/class").SetAsync(Bytes("Shop.Jobs.Report of Shop"));
         }
         else
         {
-            await using Running first = await StartAsync("@hourly");
+            await using Running first = await StartAsync("@hourly", static job => job.Application = "Shop");
             await NextIsAsync(Hour(13));
         }
 
         OptionsValidationException refusal = await Assert.ThrowsAsync<OptionsValidationException>(async () =>
         {
             // If the server answers only after the start, the host is stopped then.
-            await using Running other = await StartAsync<Billing.Report>("@daily");
-            await other.Host.Services.GetServices<IHostedService>().OfType<LeaderBackgroundService>().Single()
-                .ExecuteTask!.Soon();
+            await using Running other = await StartAsync("@daily");
+            await other.Host.Services.GetRequiredService<JobService>().ExecuteTask!.Soon();
         });
-        Assert.Contains($"belongs to the class {ClassOf<Report>()}, and this is {ClassOf<Billing.Report>()}.",
-            refusal.Message, StringComparison.Ordinal);
+        Assert.Contains("It belongs to the application 'Shop'", refusal.Message, StringComparison.Ordinal);
 
-        await using Running shares = await StartAsync<Billing.Report>("@hourly", static job => job.Name = "Report");
-        await using Running same = await StartAsync("@hourly");
-        await ChildrenAsync($"{Path}/runners", isOfAnOlderHost ? 3 : 2);
-
-        static string ClassOf<T>() => $"{typeof(T)} of {typeof(T).Assembly.GetName().Name}";
+        await using Running shares = await StartAsync("@hourly", static job => job.Application = "Shop");
+        await using Running renamed = await StartAsync(
+            static all => all.AddCoordJob<Renamed>(Name, "@hourly", static job => job.Application = "Shop"));
+        await ChildrenAsync($"{Path}/runners", 2);
     }
 
     [Theory]
-    [InlineData("time-out")]
     [InlineData("lost session")]
     [InlineData("stop")]
     public async Task A_run_that_returns_because_of_its_token_has_not_succeeded(string cause)
@@ -201,22 +203,12 @@ public sealed partial class JobTests : WithOneServer, IDisposable
         _journal.Work = static async (run, token) =>
             await Task.Delay(run.Attempt == 1 ? Timeout.Infinite : 0, token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        await using Running first = await StartAsync("@hourly", static job => job.Timeout = TimeSpan.FromMinutes(5));
+        await using Running first = await StartAsync("@hourly");
         await NextIsAsync(Hour(13));
         await using Running second = await StartAsync("@hourly");
         _clock.SetUtcNow(Hour(13));
         await Eventually.TrueAsync(() => !_journal.Runs.IsEmpty, "the run has begun");
-        if (cause == "time-out")
-        {
-            _clock.Advance(TimeSpan.FromMinutes(5));
-            await RanAsync(Hour(13), "retrying");
-            _clock.Advance(TimeSpan.FromSeconds(1));
-        }
-        else
-        {
-            await (cause == "stop" ? first.Host.StopAsync() : Server.ExpireSessionAsync(first.Source.Current));
-        }
-
+        await (cause == "stop" ? first.Host.StopAsync() : Server.ExpireSessionAsync(first.Source.Current));
         await RanAsync(Hour(13), "succeeded");
         Assert.Equal([1, 2], _journal.Runs.Select(static run => run.Attempt));
     }
@@ -295,6 +287,8 @@ public sealed partial class JobTests : WithOneServer, IDisposable
     [InlineData("0 3 30 2 *", "UTC", 1, "'0 3 30 2 *' never occurs")]
     [InlineData("0 3 7 * 5", "UTC", 1, "'0 3 7 * 5' names a day of the month and a day of the week")]
     [InlineData("0 0 3 1-7 * MON", "UTC", 1, "'0 0 3 1-7 * MON' names a day of the month and a day of the week")]
+    [InlineData("0 0 3 ? * 2", "UTC", 1, "'0 0 3 ? * 2' may come from Quartz")]
+    [InlineData("0 0 3 ? * 6L", "UTC", 1, "'0 0 3 ? * 6L' may come from Quartz")]
     [InlineData("0 3 * * *", "Europe/Atlantis", 1, "This machine does not know the time zone 'Europe/Atlantis'")]
     [InlineData("0 3 * * *", "UTC", -1, "Timeout is -00:00:01")]
     public async Task Bad_input_stops_the_start_and_names_the_job(string? cron, string zone, int seconds, string reason)
@@ -308,12 +302,8 @@ public sealed partial class JobTests : WithOneServer, IDisposable
 
     private static DateTimeOffset Hour(int hour) => At($"2030-03-29 {hour}:00");
 
-    private async Task<JsonNode> StateAsync()
-    {
-        JsonNode stored =
-            JsonNode.Parse(await Other.TryGetAsync(Path) is { Data.Length: > 0 } node ? node.GetText() : "{}")!;
-        return stored["steered"] ?? stored;
-    }
+    private async Task<JsonNode> StateAsync() =>
+        JsonNode.Parse(await Other.TryGetAsync(Path) is { Data.Length: > 0 } node ? node.GetText() : "{}")!;
 
     private Task NextIsAsync(DateTimeOffset due) =>
         Eventually.TrueAsync(async () => (DateTimeOffset?)(await StateAsync())["next"] == due, $"{due} is next");
@@ -324,10 +314,9 @@ public sealed partial class JobTests : WithOneServer, IDisposable
         $"the run for {occurrence} is {outcome}");
 
     private Task<Running> StartAsync(string cron, Action<CoordJobOptions>? configure = null) =>
-        StartAsync<Report>(cron, configure);
+        StartAsync(all => all.AddCoordJob<Report>(Name, cron, WithoutGrace + configure));
 
-    private async Task<Running> StartAsync<TJob>(string cron, Action<CoordJobOptions>? configure = null)
-        where TJob : class, ICoordJob
+    private async Task<Running> StartAsync(Action<IServiceCollection> add)
     {
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton<ILoggerFactory>(_log);
@@ -338,7 +327,7 @@ public sealed partial class JobTests : WithOneServer, IDisposable
             options.ConnectTimeout = options.OperationTimeout = Timeout.InfiniteTimeSpan;
             options.AttemptTimeout = TimeSpan.FromHours(500);
         });
-        builder.Services.AddCoordJob<TJob>(cron, configure);
+        add(builder.Services);
         builder.Services.AddHealthChecks().AddCoordJobs();
         var host = new Running(builder.Build());
         try
@@ -346,7 +335,7 @@ public sealed partial class JobTests : WithOneServer, IDisposable
             await host.Host.StartAsync();
             return host;
         }
-        catch (OptionsValidationException)
+        catch
         {
             await ((IAsyncDisposable)host.Host).DisposeAsync();
             throw;
@@ -363,12 +352,9 @@ public sealed partial class JobTests : WithOneServer, IDisposable
         }
     }
 
-    internal static class Billing
+    internal sealed class Renamed : ICoordJob
     {
-        internal sealed class Report : ICoordJob
-        {
-            public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) => Task.CompletedTask;
-        }
+        public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     internal sealed class Journal
@@ -379,17 +365,15 @@ public sealed partial class JobTests : WithOneServer, IDisposable
     }
 
     // The test may move the clock between a runner's look at it and the start of its timer. So the runner's waits
-    // of a minute end after a moment of real time. It then looks at the clock again.
+    // of up to a minute end after a moment of real time. It then looks at the clock again.
     private sealed class Catching(FakeTimeProvider clock) : TimeProvider
     {
         public override DateTimeOffset GetUtcNow() => clock.GetUtcNow();
 
         public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            dueTime == TimeSpan.FromMinutes(1)
-                ? base.CreateTimer(callback, state, TimeSpan.FromMilliseconds(20), period)
-                : dueTime > TimeSpan.FromMinutes(1)
-                    ? clock.CreateTimer(callback, state, dueTime, period)
-                    : base.CreateTimer(callback, state, dueTime, period);
+            dueTime > TimeSpan.FromMinutes(1)
+                ? clock.CreateTimer(callback, state, dueTime, period)
+                : base.CreateTimer(callback, state, TimeSpan.FromMilliseconds(20), period);
     }
 
     private sealed record Running(IHost Host) : IAsyncDisposable

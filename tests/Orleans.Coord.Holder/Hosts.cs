@@ -67,7 +67,7 @@ internal static class Hosts
             builder.UseOrleans(static silo => silo.AddCoordSingleton<Singleton>());
         }
 
-        builder.Services.AddCoordJob<Job>("* * * * * *");
+        builder.Services.AddCoordJob<Job>("Job", "* * * * * *");
         using IHost host = builder.Build();
         await host.StartAsync();
         Console.WriteLine("ready");

@@ -52,6 +52,7 @@ def unpack():
 def follow_the_changelog():
     edit("samples/**/*.cs", r"public sealed class (\w+) : SingletonGrain",
          lambda found: f'[GrainType("{found[1].lower()}")]\n{found[0]}')
+    edit("samples/*/*.cs", r"AddCoordJob<(\w+)>\(", r'AddCoordJob<\1>("\1", ')
     edit("samples/OrleansClient/*.cs", r"UseFileClustering\([^)]*\)",
          'UseCoordCluster(Environment.GetEnvironmentVariable("MEMBERS")!, "data/ensemble.key")')
     edit("samples/OrleansClient/*.csproj", r"client-sdk/Orleans\.Coord\.Client\.Grains/[^\"]*",

@@ -17,14 +17,15 @@ public enum MissedOccurrences
 public sealed class CoordJobOptions
 {
     /// <summary>
-    /// The job's name: its znode is <c>/scheduled-jobs/NAME</c>. By default the name of its class, and then the host
-    /// does not start if another class has that job. So set it for a job that you share, move or rename.
+    /// The id of the application that owns the job's name. A host with another id does not start. Null, the default,
+    /// stands for the name of the entry assembly. Set it to keep the job when you rename the project, or to share it.
     /// </summary>
-    public string? Name { get; set; }
+    public string? Application { get; set; }
 
     /// <summary>
     /// The schedule's time zone, such as <c>Europe/Berlin</c>. Default <c>UTC</c>. A time that daylight saving leaves
-    /// out runs when the clocks have changed. One that it repeats runs once, unless the schedule is an interval.
+    /// out runs when the clocks have changed. One that it repeats runs once, unless the schedule is an interval. A
+    /// job by key gets one for each key instead.
     /// </summary>
     public string TimeZone { get; set; } = "UTC";
 
@@ -49,8 +50,20 @@ public sealed class CoordJobOptions
     /// <summary>The wait before the first retry. It doubles with each further one, up to a day. Default 1 s.</summary>
     public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a run may take before its token is cancelled; null, the default, for no limit.</summary>
+    /// <summary>
+    /// How long a run may take before its token is cancelled; null, the default, for no limit. A run that then throws
+    /// is retried. One that returns has failed, and is not tried again, because it may have done its work.
+    /// </summary>
     public TimeSpan? Timeout { get; set; }
+
+    /// <summary>
+    /// How long a run may go on after its host has begun to stop, before its token is cancelled. Default 5 s. The host
+    /// waits no longer than its own <c>ShutdownTimeout</c>.
+    /// </summary>
+    public TimeSpan StopGrace { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>For a job by key: how many of its keys one host runs at a time. Others wait. Default 20.</summary>
+    public int MaxConcurrentRuns { get; set; } = 20;
 
     /// <summary>The key of a client from <c>AddKeyedCoordClient</c>; null for the application's own.</summary>
     public string? ClientKey { get; set; }

@@ -8,6 +8,12 @@ public abstract class CoordJobRun
     {
     }
 
+    /// <summary>The name that the job was added with.</summary>
+    public virtual string Name => "";
+
+    /// <summary>The key that this run is for; null unless the job was added with <c>AddCoordJobByKey</c>.</summary>
+    public virtual string? Key => null;
+
     /// <summary>
     /// The occurrence: when the schedule wanted this run, or when somebody asked for it. A repeated run has the same
     /// one.
@@ -20,7 +26,7 @@ public abstract class CoordJobRun
     /// <summary>Who asked for this run; null if the schedule did.</summary>
     public virtual string? RequestedBy => null;
 
-    /// <summary>Higher for each later run of the job. Other stores can use it to refuse a late write.</summary>
+    /// <summary>Higher for each later run of the job or key. Other stores can use it to refuse a late write.</summary>
     public abstract long FencingToken { get; }
 
     /// <summary>

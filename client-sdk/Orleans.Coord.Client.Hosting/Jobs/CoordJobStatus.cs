@@ -9,7 +9,7 @@ public enum CoordJobOutcome
     /// <summary>It returned before its token was cancelled, or it called <c>CompleteAsync</c>.</summary>
     Succeeded = 1,
 
-    /// <summary>It threw or ran out of time, and another attempt follows.</summary>
+    /// <summary>It threw, and another attempt follows.</summary>
     Retrying = 2,
 
     /// <summary>It was the last attempt of its occurrence, and did not succeed.</summary>
@@ -22,32 +22,39 @@ public enum CoordJobOutcome
     Abandoned = 5,
 }
 
-/// <summary>A job, as it was when it was read.</summary>
+/// <summary>A job, or one key of a job, as it was when it was read.</summary>
 public sealed class CoordJobStatus
 {
     // The clocks of two machines may differ by that much, and a new runner needs time to take over.
     private static readonly TimeSpan Tolerance = TimeSpan.FromMinutes(1);
 
-    internal CoordJobStatus(string name, JobState state, int hosts, DateTimeOffset now)
+    private IReadOnlyList<CoordJobRunStatus>? _runs;
+
+    /// <param name="name">The job's name.</param>
+    /// <param name="state">Its state, or that of the key.</param>
+    /// <param name="hosts">How many processes have the job.</param>
+    /// <param name="now">The time.</param>
+    /// <param name="key">The key; null for a job without keys.</param>
+    /// <param name="isBusy">Whether keys of the job are running, so that one that is due may wait for a place.</param>
+    internal CoordJobStatus(
+        string name, JobState state, int hosts, DateTimeOffset now, string? key = null, bool isBusy = false)
     {
-        (Name, State, Hosts) = (name, state, hosts);
-        Runs = state.Last is not { } last ? [] :
-        [
-            new(last, isAlive: hosts > 0),
-            .. (state.Earlier ?? []).Select(static run => new CoordJobRunStatus(run, isAlive: false)),
-        ];
+        (Name, Key, State, Hosts) = (name, key, state, hosts);
         if (state.Last is { IsUnderWay: true } running)
         {
             IsOverdue = hosts == 0 ? state.Paused is null : now - running.Deadline > Tolerance;
         }
         else
         {
-            IsOverdue = now - NextRunAt > Tolerance;
+            IsOverdue = now - NextRunAt > Tolerance && !isBusy;
         }
     }
 
-    /// <summary>Its name: that of its class, or <see cref="CoordJobOptions.Name"/>.</summary>
+    /// <summary>The name that it was added with.</summary>
     public string Name { get; }
+
+    /// <summary>The key; null unless the job was added with <c>AddCoordJobByKey</c>.</summary>
+    public string? Key { get; }
 
     /// <summary>Its cron expression.</summary>
     public string Schedule => State.Schedule;
@@ -78,12 +85,19 @@ public sealed class CoordJobStatus
 
     /// <summary>
     /// Whether a run is more than a minute late, or still under way a minute after its
-    /// <see cref="CoordJobOptions.Timeout"/>, or was interrupted and no host is left to repeat it.
+    /// <see cref="CoordJobOptions.Timeout"/>, or was interrupted and no host is left to repeat it. A key that
+    /// waits for a place, while other keys run, is not late.
     /// </summary>
     public bool IsOverdue { get; }
 
-    /// <summary>Its last ten runs, the newest first. The newest failure is among them, however old it is.</summary>
-    public IReadOnlyList<CoordJobRunStatus> Runs { get; }
+    /// <summary>
+    /// Its last ten runs, or about three of a key, the newest first. The newest failure is among them, however old.
+    /// </summary>
+    public IReadOnlyList<CoordJobRunStatus> Runs => _runs ??= State.Last is not { } last ? [] :
+    [
+        new(last, isAlive: Hosts > 0),
+        .. (State.Earlier ?? []).Select(static run => new CoordJobRunStatus(run, isAlive: false)),
+    ];
 
     internal JobState State { get; }
 
@@ -97,7 +111,7 @@ public sealed class CoordJobStatus
                 string why = Hosts == 0 ? "no host has it"
                     : State.Last is { IsUnderWay: true } run ? $"its run on {run.Runner} ignores its Timeout"
                     : "its hosts do not begin it, and their logs say why";
-                return $"The job {Name} is overdue: {why}.";
+                return $"The job {Title} is overdue: {why}.";
             }
 
             if (!HasFailed)
@@ -107,8 +121,21 @@ public sealed class CoordJobStatus
 
             CoordJobRunStatus? failure = Runs.FirstOrDefault(
                 static run => run.Outcome is CoordJobOutcome.Failed or CoordJobOutcome.Abandoned);
-            return $"The job {Name} has failed: {failure?.Error?.TrimEnd('.') ?? "its run was interrupted"}.";
+            return $"The job {Title} has failed: {failure?.Error?.TrimEnd('.') ?? "its run was interrupted"}.";
         }
+    }
+
+    internal string Title => TitleOf(Name, Key);
+
+    /// <summary>A job, or one of its keys, in messages.</summary>
+    internal static string TitleOf(string name, string? key) => key is null ? name : $"{name}[{key}]";
+
+    /// <summary>What is wrong with the keys of a job, without a sentence for each; null if nothing is.</summary>
+    internal static string? ProblemOf(IEnumerable<CoordJobStatus> keys)
+    {
+        CoordJobStatus[] troubled = [.. keys.Where(static key => key.HasFailed || key.IsOverdue)];
+        string? first = troubled.MinBy(static key => key.Key, StringComparer.Ordinal)?.Problem;
+        return troubled.Length > 1 ? $"{first} {troubled.Length} of its keys have failed or are overdue." : first;
     }
 }
 
@@ -151,7 +178,7 @@ public sealed class CoordJobRunStatus
     /// <summary>How it ended.</summary>
     public CoordJobOutcome Outcome { get; }
 
-    /// <summary>The first 500 characters of its exception's type and message; null if it had none.</summary>
+    /// <summary>Its exception and the inner ones, in at most 500 characters; null if it had none.</summary>
     public string? Error => _run.Error;
 
     /// <summary>The outcome, as commands, pages and metrics write it.</summary>

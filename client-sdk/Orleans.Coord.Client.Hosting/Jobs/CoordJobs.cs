@@ -1,92 +1,231 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
-/// Shows and steers the jobs of all processes that share a tree. An application that has a client or a job can inject
-/// it. Safe for concurrent use.
+/// Shows and steers the jobs of all processes that share a tree, and schedules the keys of jobs by key. An application
+/// that has a client or a job can inject it. Safe for concurrent use.
 /// </summary>
 /// <param name="source">Provides the sessions.</param>
 public sealed class CoordJobs(CoordDataSource source)
 {
-    internal DateTimeOffset Now => source.TimeProvider.GetUtcNow();
+    private const int ReadsTogether = 500;
 
-    /// <summary>Reads all jobs, sorted by name.</summary>
+    // The jobs by key of this application. Their keys can be scheduled before its host has made their znodes.
+    private string[] _ownJobs = [];
+
+    private DateTimeOffset Now => source.TimeProvider.GetUtcNow();
+
+    /// <summary>Reads all jobs without keys, sorted by name.</summary>
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task<IReadOnlyList<CoordJobStatus>> ListAsync(CancellationToken cancellationToken = default)
     {
         CoordClient client = await source.GetAsync(cancellationToken).ConfigureAwait(false);
         ZnodeChildren? jobs = await client
             .TryGetChildrenAsync(JobState.Parent, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false);
-        CoordJobStatus?[] found = await Task.WhenAll(
-            (jobs?.Names ?? []).Order(StringComparer.Ordinal).Select(GetIfJobAsync)).ConfigureAwait(false);
-        return [.. found.OfType<CoordJobStatus>()];
+        return await ReadEachAsync(
+            (jobs?.Names ?? []).Where(AddedJob.IsName).Order(StringComparer.Ordinal),
+            name => GetAsync(name, cancellationToken)).ConfigureAwait(false);
+    }
 
-        async Task<CoordJobStatus?> GetIfJobAsync(string name)
+    /// <summary>Reads all keys of a job, sorted.</summary>
+    /// <param name="name">The job's name.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    public async Task<IReadOnlyList<CoordJobStatus>> ListKeysAsync(
+        string name, CancellationToken cancellationToken = default)
+    {
+        string folder = $"{PathOf(name)}/{JobState.Keys}";
+        CoordClient client = await source.GetAsync(cancellationToken).ConfigureAwait(false);
+        IReadOnlyList<string> keys = await WorkKeys.ListAsync(client, folder, cancellationToken).ConfigureAwait(false);
+        (int hosts, bool isBusy) = await ReadHostsAsync(client, name, cancellationToken).ConfigureAwait(false);
+        return await ReadEachAsync(keys, async key =>
         {
-            try
-            {
-                return await GetAsync(name, cancellationToken).ConfigureAwait(false);
-            }
-            catch (FormatException)
-            {
-                return null;
-            }
-        }
+            string path = PathOf(name, key);
+            ZnodeData? node = await client.TryGetAsync(path, cancellationToken).ConfigureAwait(false);
+            return JobState.Parse(node, path) is { } state ? new(name, state, hosts, Now, key, isBusy) : null;
+        }).ConfigureAwait(false);
     }
 
     /// <summary>Reads a job; null if no host has had it yet.</summary>
-    /// <param name="name">The name of its class, or its <see cref="CoordJobOptions.Name"/>.</param>
+    /// <param name="name">The job's name.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="FormatException">Its znode holds something else.</exception>
-    public async Task<CoordJobStatus?> GetAsync(string name, CancellationToken cancellationToken = default)
+    public Task<CoordJobStatus?> GetAsync(string name, CancellationToken cancellationToken = default) =>
+        ReadAsync(name, key: null, PathOf(name), cancellationToken);
+
+    /// <summary>Reads one key of a job; null if it is not scheduled.</summary>
+    /// <param name="name">The job's name.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Cancels the call.</param>
+    /// <exception cref="FormatException">Its znode holds something else.</exception>
+    public Task<CoordJobStatus?> GetAsync(string name, string key, CancellationToken cancellationToken = default) =>
+        ReadAsync(name, key, PathOf(name, key), cancellationToken);
+
+    /// <summary>
+    /// Adds a key to a job of <c>AddCoordJobByKey</c>, or changes its schedule. A new schedule has missed nothing. The
+    /// key keeps its history and its pause, and a run that is under way goes on.
+    /// </summary>
+    /// <param name="name">The job's name.</param>
+    /// <param name="key">Any text of up to 1,000 bytes in UTF-8, such as a tenant's id.</param>
+    /// <param name="schedule">A cron expression, as for <c>AddCoordJob</c>.</param>
+    /// <param name="timeZone">The schedule's time zone, such as <c>Europe/Berlin</c>.</param>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    /// <returns>False if the key had this schedule already. Nothing is written then.</returns>
+    /// <exception cref="ArgumentException">The key, the schedule or the time zone is not valid.</exception>
+    /// <exception cref="KeyNotFoundException">No host has had such a job by key yet.</exception>
+    /// <exception cref="CoordException">The job has 10,000 keys, or the tree is full.</exception>
+    public async Task<bool> ScheduleAsync(
+        string name, string key, string schedule, string timeZone = "UTC",
+        CancellationToken cancellationToken = default)
     {
-        string path = PathOf(name);
+        string path = PathOf(name, key);
+        JobSchedule wanted = Parse(schedule, timeZone);
         CoordClient client = await source.GetAsync(cancellationToken).ConfigureAwait(false);
-        ZnodeData? node =
-            await client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false);
-        if (JobState.Parse(node, path) is not { } state)
+        while (!await WorkKeys.AddAsync(client, JobState.KeysOf(name), key, _ => TryCreateAsync(), cancellationToken)
+            .ConfigureAwait(false))
         {
-            return null;
+            if (await client.TryGetAsync(path, cancellationToken).ConfigureAwait(false) is not { } node)
+            {
+                continue;
+            }
+
+            JobState? old = JobState.Parse(node, path);
+            JobState state = old is null ? NewState() : wanted.WithSchedule(old, Now);
+            if (state == old)
+            {
+                return false;
+            }
+
+            CoordResult<Stat> written = await client.UsingReserve(ReserveLevel.State, path)
+                .TrySetUnchangedAsync(path, state.ToBytes(), node.Stat, cancellationToken).ConfigureAwait(false);
+            if (written.Succeeded)
+            {
+                break;
+            }
         }
 
-        Stat? runners = await client.ExistsAsync($"{path}/{JobState.Runners}", cancellationToken).ConfigureAwait(false);
-        return new(name, state, runners?.NumChildren ?? 0, Now);
+        return true;
+
+        JobState NewState() => wanted.Adopt(state: null, Now) with { IsOfKey = true };
+
+        async Task<bool> TryCreateAsync()
+        {
+            CoordResult<CreatedZnode> created = await client
+                .TryCreateAsync(path, NewState().ToBytes(), cancellationToken: cancellationToken).ConfigureAwait(false);
+            if (created.Code == CoordErrorCode.NoNode)
+            {
+                await client.EnsurePathAsync(
+                    _ownJobs.Contains(name) ? JobState.KeysOf(name) : throw new KeyNotFoundException(
+                        $"There is no job by key '{name}'. Start a host that adds it with AddCoordJobByKey first."),
+                    cancellationToken: cancellationToken).ConfigureAwait(false);
+            }
+
+            return created.Succeeded;
+        }
+    }
+
+    /// <summary>
+    /// Removes a key with its history and its pause. A run that is under way is cancelled, and its guarded transactions
+    /// are refused. If the key is added again, its next run waits for that one, and has a higher fencing token.
+    /// </summary>
+    /// <param name="name">The job's name.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    /// <returns>False if it was not scheduled.</returns>
+    public async Task<bool> RemoveAsync(string name, string key, CancellationToken cancellationToken = default)
+    {
+        string path = PathOf(name, key);
+        CoordClient client = await source.GetAsync(cancellationToken).ConfigureAwait(false);
+        CoordResult deleted =
+            await client.TryDeleteAsync(path, cancellationToken: cancellationToken).ConfigureAwait(false);
+        return deleted.Code == CoordErrorCode.NotEmpty
+            ? throw CoordException.For(deleted.Code, path)
+            : deleted.Succeeded;
     }
 
     /// <summary>
     /// Pauses a job until it is resumed, also across restarts and deployments. A run that is under way goes on. No
-    /// further one begins, except by <see cref="RunNowAsync"/>.
+    /// further one begins, except by hand.
     /// </summary>
-    /// <param name="name">The name of its class, or its <see cref="CoordJobOptions.Name"/>.</param>
+    /// <param name="name">The job's name.</param>
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <returns>False if it was paused already.</returns>
     /// <exception cref="KeyNotFoundException">No host has had such a job yet.</exception>
-    /// <exception cref="NotSupportedException">It is running on a host of a release that cannot pause.</exception>
     public Task<bool> PauseAsync(string name, CancellationToken cancellationToken = default) =>
-        OrderAsync(name, JobAction.Pause, cancellationToken);
+        OrderAsync(PathOf(name), JobAction.Pause, seen: null, cancellationToken);
+
+    /// <summary>Like <see cref="PauseAsync(string, CancellationToken)"/>, for one key.</summary>
+    /// <param name="name">The job's name.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    public Task<bool> PauseAsync(string name, string key, CancellationToken cancellationToken = default) =>
+        OrderAsync(PathOf(name, key), JobAction.Pause, seen: null, cancellationToken);
 
     /// <summary>
     /// Ends a pause. <see cref="CoordJobOptions.Missed"/> decides about the occurrences that passed meanwhile.
     /// </summary>
-    /// <param name="name">The name of its class, or its <see cref="CoordJobOptions.Name"/>.</param>
+    /// <param name="name">The job's name.</param>
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
     /// <returns>False if it was not paused.</returns>
     /// <exception cref="KeyNotFoundException">No host has had such a job yet.</exception>
     public Task<bool> ResumeAsync(string name, CancellationToken cancellationToken = default) =>
-        OrderAsync(name, JobAction.Resume, cancellationToken);
+        OrderAsync(PathOf(name), JobAction.Resume, seen: null, cancellationToken);
+
+    /// <summary>Like <see cref="ResumeAsync(string, CancellationToken)"/>, for one key.</summary>
+    /// <param name="name">The job's name.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    public Task<bool> ResumeAsync(string name, string key, CancellationToken cancellationToken = default) =>
+        OrderAsync(PathOf(name, key), JobAction.Resume, seen: null, cancellationToken);
+
+    /// <summary>Ends the pause that a status shows, and no later one. Returns false if that pause has ended.</summary>
+    /// <param name="seen">The job or key, as the caller saw it.</param>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    public Task<bool> ResumeAsync(CoordJobStatus seen, CancellationToken cancellationToken = default) =>
+        OrderAsync(PathOf(seen), JobAction.Resume, seen.State.Seen, cancellationToken);
 
     /// <summary>
     /// Asks for one run, also of a paused job, and does not wait for it. The run has the job's retries and time-out,
     /// and leaves the schedule alone. If an occurrence waits for its next attempt, that attempt is the run.
     /// </summary>
-    /// <param name="name">The name of its class, or its <see cref="CoordJobOptions.Name"/>.</param>
+    /// <param name="name">The job's name.</param>
     /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
-    /// <returns>False if a run is under way, or somebody has asked for one already. No further run follows.</returns>
+    /// <returns>False if a run is under way, or one that was asked for has not begun. No further run follows.</returns>
     /// <exception cref="KeyNotFoundException">No host has had such a job yet.</exception>
-    /// <exception cref="NotSupportedException">The job's runner is of a release that cannot do this.</exception>
     public Task<bool> RunNowAsync(string name, CancellationToken cancellationToken = default) =>
-        OrderAsync(name, JobAction.Run, cancellationToken);
+        OrderAsync(PathOf(name), JobAction.Run, seen: null, cancellationToken);
+
+    /// <summary>Like <see cref="RunNowAsync(string, CancellationToken)"/>, for one key.</summary>
+    /// <param name="name">The job's name.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    public Task<bool> RunNowAsync(string name, string key, CancellationToken cancellationToken = default) =>
+        OrderAsync(PathOf(name, key), JobAction.Run, seen: null, cancellationToken);
+
+    /// <summary>
+    /// Like <see cref="RunNowAsync(string, CancellationToken)"/>, but also returns false if somebody has asked for a
+    /// run since the status was read, even if that run has ended. So two who saw the same cause one run.
+    /// </summary>
+    /// <param name="seen">The job or key, as the caller saw it.</param>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    public Task<bool> RunNowAsync(CoordJobStatus seen, CancellationToken cancellationToken = default) =>
+        OrderAsync(PathOf(seen), JobAction.Run, seen.State.Seen, cancellationToken);
+
+    /// <summary>Withdraws the request for a run that a status shows. Returns false if it no longer waits.</summary>
+    /// <param name="seen">The job or key, as the caller saw it.</param>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    public Task<bool> WithdrawAsync(CoordJobStatus seen, CancellationToken cancellationToken = default) =>
+        OrderAsync(PathOf(seen), JobAction.Withdraw, seen.State.Seen, cancellationToken);
+
+    internal static CoordJobs Of(CoordDataSource source, IServiceProvider services, string? clientKey) => new(source)
+    {
+        _ownJobs =
+        [
+            .. services.GetServices<AddedJob>().Where(job => job.Cron is null && job.Options.ClientKey == clientKey)
+                .Select(static job => job.Name),
+        ],
+    };
 
     // The job that is to be paused may be what fills the tree.
     internal static CoordClient WithReserve(CoordClient client, string path) =>
@@ -95,22 +234,103 @@ public sealed class CoordJobs(CoordDataSource source)
     private static string PathOf(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        return JobSchedule.IsName(name)
+        return AddedJob.IsName(name)
             ? $"{JobState.Parent}/{name}"
             : throw new ArgumentException($"'{name}' is not the name of a job", nameof(name));
     }
 
-    private async Task<bool> OrderAsync(string name, JobAction action, CancellationToken cancellationToken)
+    private static string PathOf(string name, string key) => JobState.PathOf(PathOf(name), key);
+
+    private static string PathOf(CoordJobStatus seen)
     {
-        string path = PathOf(name);
+        ArgumentNullException.ThrowIfNull(seen);
+        return seen.Key is null ? PathOf(seen.Name) : PathOf(seen.Name, seen.Key);
+    }
+
+    private static JobSchedule Parse(string schedule, string timeZone)
+    {
+        ArgumentNullException.ThrowIfNull(schedule);
+        try
+        {
+            return new(schedule, timeZone, new());
+        }
+        catch (FormatException e)
+        {
+            throw new ArgumentException($"{e.Message.TrimEnd('.')}.", e);
+        }
+    }
+
+    // Leaves out znodes that hold something else.
+    private static async Task<IReadOnlyList<CoordJobStatus>> ReadEachAsync(
+        IEnumerable<string> names, Func<string, Task<CoordJobStatus?>> read)
+    {
+        List<CoordJobStatus> all = [];
+        foreach (string[] some in names.Chunk(ReadsTogether))
+        {
+            CoordJobStatus?[] found = await Task.WhenAll(some.Select(TryReadAsync)).ConfigureAwait(false);
+            all.AddRange(found.OfType<CoordJobStatus>());
+        }
+
+        return all;
+
+        async Task<CoordJobStatus?> TryReadAsync(string name)
+        {
+            try
+            {
+                return await read(name).ConfigureAwait(false);
+            }
+            catch (FormatException)
+            {
+                return null;
+            }
+        }
+    }
+
+    // How many hosts a job by key has, and whether some of its keys are running.
+    private static async Task<(int Hosts, bool IsBusy)> ReadHostsAsync(
+        CoordClient client, string name, CancellationToken cancellationToken)
+    {
+        IReadOnlyList<GroupMember> hosts =
+            await new CoordGroup(client, JobState.HostsPath).GetMembersAsync(cancellationToken).ConfigureAwait(false);
+        Stat? runs =
+            await client.ExistsAsync($"{PathOf(name)}/{JobState.Runs}", cancellationToken).ConfigureAwait(false);
+        return (hosts.Count(host => WorkPlanner.NamesOf(host).Contains(name)), runs?.NumChildren > 0);
+    }
+
+    private async Task<CoordJobStatus?> ReadAsync(
+        string name, string? key, string path, CancellationToken cancellationToken)
+    {
+        CoordClient client = await source.GetAsync(cancellationToken).ConfigureAwait(false);
+        ZnodeData? node =
+            await client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false);
+        if (JobState.Parse(node, path) is not { } state)
+        {
+            return null;
+        }
+
+        if (key is not null)
+        {
+            (int hosts, bool isBusy) = await ReadHostsAsync(client, name, cancellationToken).ConfigureAwait(false);
+            return new(name, state, hosts, Now, key, isBusy);
+        }
+
+        Stat? runners = await client.ExistsAsync($"{path}/{JobState.Runners}", cancellationToken).ConfigureAwait(false);
+        return new(name, state, runners?.NumChildren ?? 0, Now);
+    }
+
+    private async Task<bool> OrderAsync(
+        string path, JobAction action, string? seen, CancellationToken cancellationToken)
+    {
         var order = new JobOrder(JobRunner.Runner, Now);
         CoordClient client = WithReserve(await source.GetAsync(cancellationToken).ConfigureAwait(false), path);
         while (true)
         {
             ZnodeData? node =
                 await client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false);
-            JobState state = JobState.Parse(node, path) ?? throw new KeyNotFoundException($"There is no job '{name}'");
-            if (state.Obey(action, order) is not { } next)
+            JobState state = JobState.Parse(node, path) ?? throw new KeyNotFoundException(JobState.IsKeyPath(path)
+                ? $"There is no such key: {path}"
+                : $"There is no job at {path}. If it is a job by key, name a key.");
+            if (state.Obey(action, order, seen) is not { } next)
             {
                 return false;
             }

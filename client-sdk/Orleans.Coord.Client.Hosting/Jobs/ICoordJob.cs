@@ -8,8 +8,9 @@ public interface ICoordJob
 {
     /// <summary>Does the work of one occurrence. An exception is logged, and the run is tried again.</summary>
     /// <param name="run">Which occurrence this is, and the run's fencing token.</param>
-    /// <param name="cancellationToken">Cancelled when the host stops, when the run's time is over, or when this process
-    /// loses the job, before another can have it. A run that ends after that has not succeeded, even if it
-    /// returns, unless it has called <see cref="CoordJobRun.CompleteAsync"/>.</param>
+    /// <param name="cancellationToken">Cancelled when this process loses the job, before another can have it. Also
+    /// when the run's time is over, when its key is removed, and <see cref="CoordJobOptions.StopGrace"/> after the host
+    /// has begun to stop. A run that ends after that has not succeeded, even if it returns, unless it has called
+    /// <see cref="CoordJobRun.CompleteAsync"/>.</param>
     Task RunAsync(CoordJobRun run, CancellationToken cancellationToken);
 }

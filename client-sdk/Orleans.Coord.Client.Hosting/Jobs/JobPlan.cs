@@ -8,14 +8,7 @@ internal static class JobPlan
     /// <summary>The state as a runner with this schedule takes it over, between two of its runs.</summary>
     public static JobState Adopt(this JobSchedule job, JobState? state, DateTimeOffset now)
     {
-        state = (state ?? new(job.Text, job.TimeZone, After: now)) with { TakesOrders = true };
-        if (state.Schedule != job.Text || state.TimeZone != job.TimeZone)
-        {
-            // A new schedule has missed nothing.
-            DateTimeOffset after = now > state.After ? now : state.After;
-            state = state with { Schedule = job.Text, TimeZone = job.TimeZone, After = after };
-        }
-
+        state = job.WithSchedule(state ?? new(job.Text, job.TimeZone, After: now), now);
         if (state.Last is { Outcome: JobOutcomes.Running } run)
         {
             state = state with { Last = job.Interrupted(run, now) };
@@ -23,6 +16,19 @@ internal static class JobPlan
 
         // Otherwise a paused job would write each occurrence that passes.
         return state is { Paused: not null, Next: not null } ? state : job.WithNext(state, now);
+    }
+
+    /// <summary>The state with this schedule. A new one has missed nothing, but an open occurrence goes on.</summary>
+    public static JobState WithSchedule(this JobSchedule job, JobState state, DateTimeOffset now)
+    {
+        if (state.Schedule == job.Text && state.TimeZone == job.TimeZone)
+        {
+            return state;
+        }
+
+        DateTimeOffset after = now > state.After ? now : state.After;
+        state = state with { Schedule = job.Text, TimeZone = job.TimeZone, After = after };
+        return state.Last is { IsOpen: true } ? state : job.WithNext(state, now);
     }
 
     /// <summary>When the runner begins the next run; null if only an operator can cause one.</summary>
@@ -34,10 +40,11 @@ internal static class JobPlan
     }
 
     /// <summary>The state with which a runner claims the run that is due.</summary>
-    public static JobState Claim(this JobSchedule job, JobState state, string runner, DateTimeOffset now)
+    public static JobState Claim(this JobSchedule job, JobState state, string runner, string host, DateTimeOffset now)
     {
         var run = new JobRecord(default, Attempt: 1, Failures: 0, runner, now, JobOutcomes.Running)
         {
+            Host = host,
             Deadline = now + job.Options.Timeout,
         };
         if (state.Last is { IsOpen: true } open)
@@ -61,21 +68,20 @@ internal static class JobPlan
     }
 
     /// <summary>The record of a run that has returned or thrown, while its runner still wanted it.</summary>
-    public static JobRecord End(this JobSchedule job, JobRecord run, Exception? error, DateTimeOffset now)
+    public static JobRecord End(this JobRecord run, CoordJobOptions options, Exception? error, DateTimeOffset now)
     {
+        run = run with { EndedAt = now, Deadline = null };
         if (error is null)
         {
-            return run with { EndedAt = now, Outcome = JobOutcomes.Succeeded };
+            return run with { Outcome = JobOutcomes.Succeeded };
         }
 
-        string text = $"{error.GetType().Name}: {error.Message}";
-        bool isLast = job.Options.AtMostOnce || run.Failures >= job.Options.Retries;
+        bool isLast = options.AtMostOnce || run.Failures >= options.Retries;
         return run with
         {
-            EndedAt = now,
             Failures = run.Failures + 1,
             Outcome = isLast ? JobOutcomes.Failed : JobOutcomes.Retrying,
-            Error = text.Length > MaxErrorLength ? text[..MaxErrorLength] : text,
+            Error = TextOf(error),
         };
     }
 
@@ -91,6 +97,22 @@ internal static class JobPlan
         },
     };
 
+    // The innermost exception is often the only one that names the cause, so each gets its share of the room.
+    private static string TextOf(Exception error)
+    {
+        const string Separator = " ---> ";
+        List<string> chain = [];
+        for (Exception? one = error; one is not null; one = one.InnerException)
+        {
+            chain.Add($"{one.GetType().Name}: {one.Message}");
+        }
+
+        chain = chain.Count > 4 ? [.. chain[..2], .. chain[^2..]] : chain;
+        int room = MaxErrorLength - (Separator.Length * (chain.Count - 1));
+        int share = chain.Sum(static text => text.Length) > room ? room / chain.Count : room;
+        return string.Join(Separator, chain.Select(text => text.Length > share ? text[..share] : text));
+    }
+
     private static JobRecord Interrupted(this JobSchedule job, JobRecord run, DateTimeOffset now)
     {
         if (run.EndedAt is null)
@@ -101,7 +123,7 @@ internal static class JobPlan
                 EndedAt = now,
                 Failures = run.Failures + 1,
                 Outcome = run.Failures >= job.Options.Retries ? JobOutcomes.Failed : JobOutcomes.Running,
-                Error = "Its process ended, or lost its session",
+                Error = "Its process ended or lost its session, or somebody freed its lock",
             };
         }
 

@@ -1,165 +1,149 @@
-using System.Diagnostics;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
-/// Runs one job while this process leads the job's election. It claims each run with a write to the job's znode, which
-/// is guarded by the leadership and by the znode's version. It records the end if the znode still has that claim. So a
-/// run that ends just after its session still counts, unless another process has taken over.
+/// Runs a job without keys while this host leads the job's election. It claims each run with a write to the job's
+/// znode, which is guarded by the leadership and by the znode's version. Between two runs it passes the job on to the
+/// host that the assignment has chosen.
 /// </summary>
-/// <remarks>
-/// Operators write the job's znode during a run too, so its version cannot guard the run's transactions. The version
-/// of the election's znode does that: each claim and each end raises it.
-/// </remarks>
-internal sealed partial class JobRunner(
-    CoordDataSource source, JobSchedule job, Func<CoordJobRun, CancellationToken, Task> work, ILogger log)
-    : LeaderBackgroundService(source, job.RunnersPath, JobClassCheck.CandidateOf(Runner, job)), IHostedLifecycleService
+internal sealed class JobRunner(HostedJob job, JobSchedule schedule)
+    : LeaderBackgroundService(job.Source, job.RunnersPath, job.Host.Candidate), IJobRunner
 {
-    /// <summary>This machine and process.</summary>
-    public static readonly string Runner = $"{Environment.MachineName}:{Environment.ProcessId}";
-
     // Timers do not follow the wall clock when it is set, or when the machine sleeps.
     private const int LongestSleepMs = 60_000;
 
-    // The position of the state's write in a guarded transaction.
-    private const int StateStep = 1;
+    /// <summary>This machine and process.</summary>
+    public static readonly string Runner = $"{Environment.MachineName}:{Environment.ProcessId}";
 
     // The clocks of two machines may differ by that much.
     private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromHours(1);
-    private static readonly TimeSpan TimeToStop = TimeSpan.FromSeconds(10);
 
-    // A host must also start while the servers are away.
-    private static readonly TimeSpan LongestStart = TimeSpan.FromSeconds(5);
-
-    private readonly TaskCompletionSource _start = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CoordDataSource _source = source;
-    private readonly TimeProvider _clock = source.TimeProvider;
-    private Task _tooLate = Task.CompletedTask;
-    private bool _isOwnJob;
+    private readonly TimeProvider _clock = job.Clock;
+    private volatile Plan _plan = new([], default);
     private long? _warnedAt;
 
-    public override Task StartAsync(CancellationToken cancellationToken)
+    /// <summary>Waits until a time, or until a task ends, but at most for a minute.</summary>
+    public static async Task SleepAsync(
+        DateTimeOffset? until, Task changed, TimeProvider clock, CancellationToken cancellationToken)
     {
-        _tooLate = Task.Delay(LongestStart, cancellationToken);
-        return base.StartAsync(cancellationToken);
+        // Timers count whole milliseconds.
+        double leftMs = Math.Ceiling((until - clock.GetUtcNow())?.TotalMilliseconds ?? LongestSleepMs);
+        await changed
+            .WaitAsync(TimeSpan.FromMilliseconds(Math.Clamp(leftMs, 0, LongestSleepMs)), clock, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
     }
 
-    // The session may run through a silo that starts after this service, so only now can the start wait for it.
-    async Task IHostedLifecycleService.StartedAsync(CancellationToken cancellationToken)
-    {
-        await Task.WhenAny(_start.Task, _tooLate).ConfigureAwait(false);
-        _start.TrySetResult();
-        await _start.Task.ConfigureAwait(false);
-    }
-
-    protected override bool StandsAgainAfter(Exception error) => error is not OperationCanceledException;
-
-    protected override async Task LeadAsync(CoordHandle leadership, CancellationToken lost)
-    {
-        Task changed = Task.CompletedTask;
-        while (leadership.IsHeld)
-        {
-            // The election's znode is a child of this one, so it exists while this process leads.
-            CoordClient client = _source.Current;
-            ZnodeData stored = await client.GetAsync(job.Path, lost).ConfigureAwait(false);
-            DateTimeOffset now = _clock.GetUtcNow();
-            JobState? old = JobState.Parse(stored, job.Path);
-            JobState state = job.Adopt(old, now);
-            DateTimeOffset? due = state.DueAt(now);
-            if (old?.Last is { Outcome: JobOutcomes.Running } cut && (due <= now || cut != state.Last))
-            {
-                LogInterrupted(job.Name, cut.ScheduledFor, cut.Runner, state.Last!.IsOpen);
-            }
-
-            if (due <= now)
-            {
-                bool hasFailed = await ClaimAndRunAsync(leadership, state, stored.Stat.Version, lost)
-                    .ConfigureAwait(false);
-                if (hasFailed
-                    && await client.ExistsAsync(job.RunnersPath, lost).ConfigureAwait(false) is { NumChildren: > 1 })
-                {
-                    // The cause may be on this host, so the others get the next try.
-                    return;
-                }
-            }
-            else if (state != old)
-            {
-                await TryCommitAsync(
-                    leadership.CreateGuardedTransaction().Set(job.Path, state.ToBytes(), stored.Stat.Version), lost)
-                    .ConfigureAwait(false);
-            }
-            else if (changed.IsCompleted)
-            {
-                // An operator's order wakes the runner. The state is read again, for an order that came just before.
-                changed = await WatchAsync(client, lost).ConfigureAwait(false);
-            }
-            else
-            {
-                WarnIfAhead(state, now);
-                await SleepAsync(due, changed, lost).ConfigureAwait(false);
-            }
-        }
-    }
-
-    private protected override async Task PrepareAsync(CoordClient client, CancellationToken stoppingToken)
-    {
-        if (_isOwnJob)
-        {
-            return;
-        }
-
-        try
-        {
-            await JobClassCheck.RunAsync(client, job, stoppingToken).ConfigureAwait(false);
-        }
-        catch (OptionsValidationException e) when (_start.TrySetException(e))
-        {
-            // The host's start fails with it. After the start, it ends this service, which stops the host.
-            await Task.Delay(Timeout.Infinite, stoppingToken).ConfigureAwait(false);
-        }
-
-        _isOwnJob = true;
-        _start.TrySetResult();
-    }
-
-    // Returns null if an operator has changed the state since it was read.
-    private static async Task<IReadOnlyList<TransactionResult>?> TryCommitAsync(
-        CoordTransaction guarded, CancellationToken cancellationToken)
+    /// <summary>Reads a znode. The task ends when it is worth reading again.</summary>
+    public static async Task<(ZnodeData? Node, Task Changed)> WatchAsync(
+        CoordClient client, string path, CancellationToken cancellationToken)
     {
         try
         {
-            return await guarded.CommitAsync(cancellationToken).ConfigureAwait(false);
-        }
-        catch (TransactionFailedException e) when (e is { Code: CoordErrorCode.BadVersion, FailedIndex: StateStep })
-        {
-            return null;
-        }
-    }
-
-    private async Task<Task> WatchAsync(CoordClient client, CancellationToken lost)
-    {
-        try
-        {
-            return (await client.ExistsAndWatchAsync(job.Path, lost).ConfigureAwait(false)).Changed;
+            Watched<ZnodeData?> node = await client.GetAndWatchAsync(path, cancellationToken).ConfigureAwait(false);
+            return (node.Value, node.Changed);
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.ThrottledOp)
         {
             // The server has no room for another watch.
-            return Task.Delay(TimeSpan.FromSeconds(5), lost);
+            return (
+                await client.TryGetAsync(path, cancellationToken).ConfigureAwait(false),
+                Task.Delay(TimeSpan.FromSeconds(5), cancellationToken));
         }
     }
 
-    private async Task SleepAsync(DateTimeOffset? until, Task changed, CancellationToken lost)
+    public Task RunAsync(CancellationToken stopping) => ExecuteAsync(stopping);
+
+    public void Follow(IReadOnlyDictionary<string, string[]> plan)
     {
-        // Timers count whole milliseconds.
-        double leftMs = Math.Ceiling((until - _clock.GetUtcNow())?.TotalMilliseconds ?? LongestSleepMs);
-        await changed.WaitAsync(TimeSpan.FromMilliseconds(Math.Clamp(leftMs, 0, LongestSleepMs)), _clock, lost)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        lost.ThrowIfCancellationRequested();
+        string[] hosts = plan.GetValueOrDefault("", []);
+        if (!hosts.SequenceEqual(_plan.Hosts))
+        {
+            _plan = new(hosts, _clock.GetUtcNow());
+        }
+    }
+
+    protected override bool StandsAgainAfter(Exception error) => error is not OperationCanceledException;
+
+    private protected override bool IsNews(Exception error) => job.NoteFault(error);
+
+    protected override async Task LeadAsync(CoordHandle leadership, CancellationToken lost)
+    {
+        CoordClient client = job.Source.Current;
+        (ZnodeData? stored, Task changed) = (null, Task.CompletedTask);
+        bool hasRun = false;
+        while (leadership.IsHeld)
+        {
+            if (changed.IsCompleted)
+            {
+                (stored, changed) = await WatchAsync(client, job.Path, lost).ConfigureAwait(false);
+            }
+
+            // The election's znode is a child of the job's, so that exists while this host leads.
+            Stat read = stored?.Stat ?? throw CoordException.For(CoordErrorCode.NoNode, job.Path);
+            DateTimeOffset now = _clock.GetUtcNow();
+            JobState? old = JobState.Parse(stored, job.Path);
+            JobState state = schedule.Adopt(old, now);
+            DateTimeOffset? due = state.DueAt(now);
+
+            // A job that is always due moves too, but only after a run, so that no host just delays it.
+            if ((hasRun || !(due <= now)) && old is not null
+                && await IsChosenWaitingAsync(client, old, now, lost).ConfigureAwait(false))
+            {
+                return;
+            }
+
+            if (old?.Last is { Outcome: JobOutcomes.Running } cut && (due <= now || cut != state.Last))
+            {
+                JobLog.Interrupted(
+                    job.Log, LogLevel.Warning, job.Name, cut.ScheduledFor, cut.Runner, state.Last!.IsOpen);
+            }
+
+            hasRun = due <= now;
+            if (hasRun)
+            {
+                if (await ClaimAndRunAsync((HeldZnode)leadership, state, read, lost).ConfigureAwait(false)
+                    && await client.ExistsAsync(job.RunnersPath, lost).ConfigureAwait(false) is { NumChildren: > 1 })
+                {
+                    // The job has thrown. The cause may be on this host, so the others get the next try.
+                    return;
+                }
+
+                changed = Task.CompletedTask;
+            }
+            else if (state != old)
+            {
+                await JobRun.TryCommitAsync(
+                    JobRun.Write(leadership.CreateGuardedTransaction(), job.Path, state, read), job.Path, lost)
+                    .ConfigureAwait(false);
+                changed = Task.CompletedTask;
+            }
+            else
+            {
+                job.ClearFault();
+                WarnIfAhead(state, now);
+                await SleepAsync(due, changed, _clock, lost).ConfigureAwait(false);
+            }
+        }
+    }
+
+    // The hosts before the chosen one in the election pass the job on in turn. A host that has crashed would stop it
+    // there until its session ends. So nothing moves until the hosts have been the same for that long.
+    private async Task<bool> IsChosenWaitingAsync(
+        CoordClient client, JobState state, DateTimeOffset now, CancellationToken lost)
+    {
+        Plan plan = _plan;
+        if (plan.Hosts is not [var chosen, ..] || chosen == job.Host.Id || now - plan.Since < client.SessionTimeout
+            || state.Last is { IsOpen: true } || state.HasErrorOn(chosen))
+        {
+            return false;
+        }
+
+        IReadOnlyList<LockContender> hosts =
+            await new CoordLock(client, job.RunnersPath).GetContendersAsync(lost).ConfigureAwait(false);
+        return hosts.Any(host => host.Identifier.EndsWith(chosen, StringComparison.Ordinal));
     }
 
     // Going back by itself would run finished occurrences again, if it is this clock that is wrong.
@@ -171,205 +155,45 @@ internal sealed partial class JobRunner(
         if (stored - now > ClockSkew && (_warnedAt is not { } last || _clock.GetElapsedTime(last) >= WarningInterval))
         {
             _warnedAt = _clock.GetTimestamp();
-            LogAhead(job.Name, state.Next, stored, now, job.Path);
+            JobLog.Ahead(job.Log, job.Name, state.Next, stored, now, job.Path);
         }
     }
 
     // Returns whether the job threw.
-    private async Task<bool> ClaimAndRunAsync(
-        CoordHandle leadership, JobState state, int version, CancellationToken lost)
+    private async Task<bool> ClaimAndRunAsync(HeldZnode leadership, JobState state, Stat read, CancellationToken lost)
     {
         // A claim that was sent cannot be called back, so the stop waits for its answer.
         lost.ThrowIfCancellationRequested();
-        JobState claim = job.Claim(state, Runner, _clock.GetUtcNow());
-        CoordTransaction claiming = leadership.CreateGuardedTransaction()
-            .Set(job.Path, claim.ToBytes(), version).Set(job.RunnersPath, default);
-        if (await TryCommitAsync(claiming, CancellationToken.None).ConfigureAwait(false) is not [.., SetResult guard]
-            || !leadership.IsHeld)
-        {
-            // An operator was faster. Or this process was paused after its claim, and another may have the job by now.
-            return false;
-        }
+        JobState claim = schedule.Claim(state, Runner, job.Host.Id, _clock.GetUtcNow());
+        CoordTransaction claiming =
+            JobRun.Write(leadership.CreateGuardedTransaction(), job.Path, claim, read).Set(job.RunnersPath, default);
 
-        var run = new Run(this, job, leadership, claim.Last!, guard.Stat);
-        if (lost.IsCancellationRequested)
-        {
-            // The host stops, and the run has not begun. The next leader must not take the claim for a crash.
-            await RecordAsync(run, current => state with { Paused = current.Paused }, lost).ConfigureAwait(false);
-            return false;
-        }
-
-        JobRecord end = await RunAsync(run, lost).ConfigureAwait(false);
-        bool isInterrupted = end.Outcome == JobOutcomes.Running;
-        // A run that has lost the job stays claimed, for the next leader to count. After a stop it has an end instead.
-        if (!run.IsCompleted && (!isInterrupted || leadership.IsHeld))
-        {
-            await RecordAsync(run, current => WithEnd(current, end), lost).ConfigureAwait(false);
-        }
-
-        return end.Error is not null;
+        // An operator may be faster. Or this process is paused after its claim, and another has the job by then.
+        return await JobRun.TryCommitAsync(claiming, job.Path, CancellationToken.None).ConfigureAwait(false)
+                is [_, SetResult written, SetResult guard]
+            && leadership.IsHeld
+            && await new Run(job, leadership, claim, written, guard.Stat.Version).RunAsync(state).ConfigureAwait(false);
     }
 
-    private async Task<JobRecord> RunAsync(Run run, CancellationToken lost)
+    /// <summary>The job's hosts, the chosen one first, and since when they are so.</summary>
+    private sealed record Plan(string[] Hosts, DateTimeOffset Since);
+
+    // Operators write the job's znode during a run too, so its version cannot guard the run's transactions. The version
+    // of the election's znode does that: each claim and each end raises it.
+    private sealed class Run(HostedJob job, HeldZnode leadership, JobState claim, SetResult written, int guard)
+        : JobRun(job, leadership, claim, written)
     {
-        using Activity? span = JobTelemetry.Begin(job.Name, run.Claim);
-        long began = Stopwatch.GetTimestamp();
-        LogStarted(job.Name, run.ScheduledFor, run.Attempt, run.FencingToken);
-        JobRecord end;
-        try
-        {
-            await WorkAsync(run, lost).ConfigureAwait(false);
-            end = job.End(run.Claim, error: null, _clock.GetUtcNow());
-        }
-        catch (Exception e) when (!run.Leadership.IsHeld || lost.IsCancellationRequested)
-        {
-            LogStopped(job.Name, run.ScheduledFor, e is OperationCanceledException ? null : e);
-            end = run.Claim with { EndedAt = _clock.GetUtcNow() };
-        }
-        catch (Exception e)
-        {
-            LogFailed(job.Name, run.ScheduledFor, run.Attempt, e);
-            end = job.End(run.Claim, e, _clock.GetUtcNow());
-        }
-
-        end = run.IsCompleted ? job.End(run.Claim, error: null, _clock.GetUtcNow()) : end;
-        JobTelemetry.Ended(span, job.Name, end, Stopwatch.GetElapsedTime(began));
-        return end;
-    }
-
-    private async Task WorkAsync(Run run, CancellationToken lost)
-    {
-        TimeSpan? timeout = job.Options.Timeout;
-        using var time = new CancellationTokenSource();
-        using IDisposable? alarm = timeout is { } limit ? TokenThreads.CancelAfter(time, limit, _clock) : null;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(lost, time.Token);
-        using ITimer overrun = _clock.CreateTimer(
-            _ => LogOverrun(job.Name, run.ScheduledFor, timeout), null,
-            timeout + TimeToStop ?? Timeout.InfiniteTimeSpan, WarningInterval);
-        try
-        {
-            await work(run, either.Token).ConfigureAwait(false);
-
-            // A loop that ends because of the token returns too, with a part of its work undone.
-            if (!run.IsCompleted)
-            {
-                either.Token.ThrowIfCancellationRequested();
-            }
-        }
-        catch (OperationCanceledException e) when (time.IsCancellationRequested && !lost.IsCancellationRequested)
-        {
-            throw new TimeoutException($"The run took longer than {timeout}", e);
-        }
-    }
-
-    private JobState WithEnd(JobState state, JobRecord end) =>
-        job.WithNext(state with { Last = end }, _clock.GetUtcNow());
-
-    // The state, and its version; no state if it no longer has the run's claim.
-    private async Task<(JobState? State, int Version)> ReadClaimedAsync(Run run, CancellationToken cancellationToken)
-    {
-        ZnodeData? stored = await _source.CreateValue(job.Path).GetAsync(cancellationToken).ConfigureAwait(false);
-        JobState? state = JobState.Parse(stored, job.Path);
-        return (state?.Last == run.Claim ? state : null, stored?.Stat.Version ?? 0);
-    }
-
-    // Does not pass the token on: a run that has ended must be recorded even if the host stops.
-    private async Task RecordAsync(Run run, Func<JobState, JobState> end, CancellationToken lost)
-    {
-        while (true)
-        {
-            bool mayRepeat = !lost.IsCancellationRequested && run.Leadership.IsHeld;
-            try
-            {
-                if (await ReadClaimedAsync(run, CancellationToken.None).ConfigureAwait(false)
-                    is not ({ } state, var version))
-                {
-                    return;
-                }
-
-                CoordTransaction ending = _source.Current.CreateTransaction()
-                    .Set(job.RunnersPath, default).Set(job.Path, end(state).ToBytes(), version);
-                if (await TryCommitAsync(ending, CancellationToken.None).ConfigureAwait(false) is not null)
-                {
-                    return;
-                }
-            }
-            catch (CoordException e) when (mayRepeat)
-            {
-                LogUnrecorded(job.Name, e);
-                await Task.Delay(TimeSpan.FromSeconds(1), lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-        }
-    }
-
-    [LoggerMessage(630, LogLevel.Information,
-        "Job {Job} runs for {Occurrence}, attempt {Attempt}, fencing token {Token}")]
-    private partial void LogStarted(string job, DateTimeOffset occurrence, int attempt, long token);
-
-    [LoggerMessage(631, LogLevel.Error, "Job {Job} failed for {Occurrence}, in attempt {Attempt}")]
-    private partial void LogFailed(string job, DateTimeOffset occurrence, int attempt, Exception error);
-
-    [LoggerMessage(632, LogLevel.Warning,
-        "Job {Job} was interrupted for {Occurrence} on {Runner}. It runs again: {Repeats}")]
-    private partial void LogInterrupted(string job, DateTimeOffset occurrence, string runner, bool repeats);
-
-    [LoggerMessage(633, LogLevel.Warning, "Job {Job} has ended, but could not record that. It tries again")]
-    private partial void LogUnrecorded(string job, Exception error);
-
-    [LoggerMessage(634, LogLevel.Warning,
-        "Job {Job} has stopped its run for {Occurrence}, because the host stops or this process has lost the job")]
-    private partial void LogStopped(string job, DateTimeOffset occurrence, Exception? error);
-
-    [LoggerMessage(635, LogLevel.Warning,
-        "Job {Job} does not run before {Next}: its record has reached {Stored}, but this clock shows {Now}. Some clock "
-        + "was ahead, or this one is behind. If this one is right, reset the job with: coord set {Path} \"\"")]
-    private partial void LogAhead(
-        string job, DateTimeOffset? next, DateTimeOffset stored, DateTimeOffset now, string path);
-
-    [LoggerMessage(637, LogLevel.Error,
-        "Job {Job} still runs for {Occurrence}, although its Timeout of {Timeout} has cancelled its token. No host can "
-        + "run the job until this run ends. Make the job obey its token, and restart this process")]
-    private partial void LogOverrun(string job, DateTimeOffset occurrence, TimeSpan? timeout);
-
-    private sealed class Run(JobRunner runner, JobSchedule job, CoordHandle leadership, JobRecord claim, Stat guard)
-        : CoordJobRun
-    {
-        public CoordHandle Leadership => leadership;
-
-        public JobRecord Claim => claim;
-
-        public bool IsCompleted { get; private set; }
-
-        public override DateTimeOffset ScheduledFor => claim.ScheduledFor;
-
-        public override int Attempt => claim.Attempt;
-
-        public override string? RequestedBy => claim.RequestedBy;
-
-        public override long FencingToken => guard.Mzxid;
-
         public override CoordTransaction CreateGuardedTransaction() =>
-            leadership.CreateGuardedTransaction().Check(job.RunnersPath, guard.Version);
+            Hold.CreateGuardedTransaction().Check(Job.RunnersPath, guard);
 
-        public override async Task CompleteAsync(
-            Action<CoordTransaction> with, CancellationToken cancellationToken = default)
+        protected override CoordTransaction Completing(CoordTransaction transaction) =>
+            transaction.Set(Job.RunnersPath, default, guard);
+
+        protected override async Task<bool> TryWriteEndAsync(JobState state, Stat read)
         {
-            ArgumentNullException.ThrowIfNull(with);
-            CoordTransaction all;
-            do
-            {
-                (JobState? state, int version) =
-                    await runner.ReadClaimedAsync(this, cancellationToken).ConfigureAwait(false);
-                JobState ended = runner.WithEnd(
-                    state ?? throw new TransactionFailedException(CoordErrorCode.BadVersion, job.Path, StateStep),
-                    job.End(claim, error: null, runner._clock.GetUtcNow()));
-                all = leadership.CreateGuardedTransaction()
-                    .Set(job.Path, ended.ToBytes(), version).Set(job.RunnersPath, default, guard.Version);
-                with(all);
-            }
-            while (await TryCommitAsync(all, cancellationToken).ConfigureAwait(false) is null);
-
-            IsCompleted = true;
+            CoordTransaction ending = Write(Job.Source.Current.CreateTransaction(), Path, state, read)
+                .Set(Job.RunnersPath, default);
+            return await TryCommitAsync(ending, Path, CancellationToken.None).ConfigureAwait(false) is not null;
         }
     }
 }

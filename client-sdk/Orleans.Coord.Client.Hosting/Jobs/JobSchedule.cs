@@ -1,32 +1,31 @@
-using System.Text;
+using System.Security;
 using Cronos;
-using Microsoft.Extensions.Options;
 
 namespace Orleans.Coord.Client.Hosting;
 
-/// <summary>A job's checked options, and which occurrence comes next.</summary>
+/// <summary>The checked schedule of a job or of one key, and which occurrence comes next.</summary>
 internal sealed class JobSchedule
 {
-    private static readonly TimeSpan LongestTime = TimeSpan.FromDays(24);
+    // Lists that name every second and minute are shorter.
+    private const int MaxLength = 500;
 
     private readonly CronExpression _cron;
     private readonly TimeZoneInfo _zone;
 
-    /// <exception cref="OptionsValidationException">An option is not valid. The message names the job.</exception>
-    public JobSchedule(string name, string cron, CoordJobOptions options)
+    /// <exception cref="FormatException">The expression or the time zone is not valid.</exception>
+    public JobSchedule(string cron, string? timeZone, CoordJobOptions options)
     {
         string[] fields = cron.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-        (Name, Text, Options) = (name, string.Join(' ', fields), options);
-        Require(IsName(name), "Its name must be that of one znode: not empty, and without a slash");
+        (Text, Options) = (string.Join(' ', fields), options);
+        Require(Text.Length <= MaxLength, $"A schedule has at most {MaxLength} characters, not {Text.Length}");
         try
         {
-            _zone = TimeZoneInfo.FindSystemTimeZoneById(options.TimeZone?.Trim() ?? "");
+            _zone = TimeZoneInfo.FindSystemTimeZoneById(timeZone?.Trim() ?? "");
         }
-        catch (Exception e) when (e is TimeZoneNotFoundException or InvalidTimeZoneException)
+        catch (Exception e) when (e is TimeZoneNotFoundException or InvalidTimeZoneException or SecurityException)
         {
-            throw Invalid(
-                name,
-                $"This machine does not know the time zone '{options.TimeZone}'. Use a name such as Europe/Berlin. "
+            throw new FormatException(
+                $"This machine does not know the time zone '{timeZone}'. Use a name such as Europe/Berlin. "
                 + "In a container, install tzdata. On Windows such a name needs ICU, so turn InvariantGlobalization "
                 + "off, or use a name such as W. Europe Standard Time");
         }
@@ -38,28 +37,24 @@ internal sealed class JobSchedule
         catch (Exception e)
         {
             // The types of these exceptions differ between the versions of Cronos.
-            throw Invalid(
-                name, $"'{cron}' is not a cron expression with five fields, or six with seconds first. {e.Message}");
+            throw new FormatException(
+                $"'{cron}' is not a cron expression with five fields, or six with seconds first. {e.Message}");
         }
 
         // A crontab runs on either day. Cronos, and so some programs, want both. Nobody can tell which is meant.
         Require(
             fields is not [.., var monthDay, _, var weekDay] || monthDay[0] is '*' or '?' || weekDay[0] is '*' or '?',
             $"'{cron}' names a day of the month and a day of the week, and crons disagree on what that means. For "
-            + "either day, add the job twice, each with a Name. For the first Monday of a month, write 1#1 as the day "
+            + "either day, add the job twice, with two names. For the first Monday of a month, write 1#1 as the day "
             + "of the week. For other days on which both must match, name one, and let the job check the other");
+
+        // Six fields with a question mark are Quartz's form, but also Spring's, which counts as we do.
+        Require(
+            fields is not [_, _, _, "?", _, var days]
+                || !days.Split(',', '-').Any(static day => day is [>= '0' and <= '9', ..]),
+            $"'{cron}' may come from Quartz, where Monday is 2. Here it is 1. Write the day's name, such as MON");
         Require(_cron.GetNextOccurrence(DateTimeOffset.UnixEpoch, _zone) is not null, $"'{cron}' never occurs");
-        Require(Enum.IsDefined(options.Missed), $"Missed is {options.Missed}. It must be Once, Skip or All");
-        Require(options.Retries >= 0, $"Retries is {options.Retries}. It must not be negative");
-        RequireTime(options.RetryDelay, nameof(options.RetryDelay));
-        RequireTime(options.MaxLateness, nameof(options.MaxLateness));
-        RequireTime(options.Timeout ?? LongestTime, nameof(options.Timeout));
     }
-
-    public string Name { get; }
-
-    /// <summary>The job's class and its assembly, which tell the jobs of two applications apart.</summary>
-    public required string Class { get; init; }
 
     /// <summary>The cron expression.</summary>
     public string Text { get; }
@@ -67,18 +62,6 @@ internal sealed class JobSchedule
     public string TimeZone => _zone.Id;
 
     public CoordJobOptions Options { get; }
-
-    /// <summary>The znode with the job's <see cref="JobState"/>.</summary>
-    public string Path => $"{JobState.Parent}/{Name}";
-
-    /// <summary>The election among the processes that have the job.</summary>
-    public string RunnersPath => $"{Path}/{JobState.Runners}";
-
-    public static bool IsName(string name) => name.Length > 0 && !name.Contains('/', StringComparison.Ordinal)
-        && ZnodePath.IsValid(Encoding.UTF8.GetBytes("/" + name));
-
-    public static OptionsValidationException Invalid(string name, string reason) =>
-        new(name, typeof(CoordJobOptions), [$"The job '{name}' cannot start. {reason.TrimEnd('.')}."]);
 
     /// <summary>The occurrence to run next, which may be overdue; null if there will be none.</summary>
     /// <param name="after">Everything up to here is done, or was left out.</param>
@@ -121,14 +104,11 @@ internal sealed class JobSchedule
         }
     }
 
-    private void RequireTime(TimeSpan time, string option) => Require(
-        time > TimeSpan.Zero && time <= LongestTime, $"{option} is {time}. It must be above zero, and at most 24 days");
-
-    private void Require(bool condition, string reason)
+    private static void Require(bool condition, string reason)
     {
         if (!condition)
         {
-            throw Invalid(Name, reason);
+            throw new FormatException(reason);
         }
     }
 }

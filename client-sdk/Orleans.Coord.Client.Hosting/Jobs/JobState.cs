@@ -1,11 +1,12 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
-/// The data of a job's znode, as JSON. The job's runner and its operators all change it by compare-and-set, so no run
-/// is claimed after a pause was written.
+/// The data of a job's or a key's znode, as JSON. Runners and operators all change it by compare-and-set, so no run is
+/// claimed after a pause was written.
 /// </summary>
 /// <param name="Schedule">The cron expression.</param>
 /// <param name="TimeZone">Its time zone.</param>
@@ -13,9 +14,7 @@ namespace Orleans.Coord.Client.Hosting;
 /// <param name="Next">When the next run is due; null while one is under way, or if there will be none.</param>
 /// <param name="Last">The newest run; null before the first.</param>
 internal sealed record JobState(
-    string Schedule, string TimeZone,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] DateTimeOffset After,
-    DateTimeOffset? Next = null, JobRecord? Last = null)
+    string Schedule, string TimeZone, DateTimeOffset After, DateTimeOffset? Next = null, JobRecord? Last = null)
 {
     /// <summary>The parent of all jobs' znodes.</summary>
     public const string Parent = "/scheduled-jobs";
@@ -23,7 +22,25 @@ internal sealed record JobState(
     /// <summary>The name of a job's child that has the election among its hosts.</summary>
     public const string Runners = "runners";
 
+    /// <summary>The name of a job's child whose children are its keys. Only a job by key has it.</summary>
+    public const string Keys = "keys";
+
+    /// <summary>The name of a job's child that has a lock for each key that is running.</summary>
+    public const string Runs = "runs";
+
+    /// <summary>The name, among the jobs, of the list of their hosts.</summary>
+    public const string Hosts = "#hosts";
+
+    public const string HostsPath = $"{Parent}/{Hosts}";
+
+    /// <summary>
+    /// The size of a key's state. It is padded to that from the start, and its history is cut to fit. So a key that
+    /// found room in the tree needs no more later, and the most keys of a job fit into 16 MiB.
+    /// </summary>
+    public const int KeyBytes = 1000;
+
     private const int MaxEarlier = 9;
+    private const int KeyErrorLength = 200;
 
     /// <summary>The runs before <see cref="Last"/>, the newest first.</summary>
     public IReadOnlyList<JobRecord>? Earlier { get; init; }
@@ -32,12 +49,9 @@ internal sealed record JobState(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool FailedBefore { get; init; }
 
-    /// <summary>
-    /// Whether the job's last runner knows orders. One that does not drops this field when it writes. A request for a
-    /// run would stop such a runner, as a pause does, so it is refused.
-    /// </summary>
-    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
-    public bool TakesOrders { get; init; }
+    /// <summary>Without it, the hosts and tools of 0.5.0 refuse to run the job by hand.</summary>
+    [SuppressMessage("Performance", "CA1822", Justification = "Only members of an instance are written")]
+    public bool TakesOrders => true;
 
     /// <summary>Who has paused the job; null if it is not paused.</summary>
     public JobOrder? Paused { get; init; }
@@ -45,15 +59,34 @@ internal sealed record JobState(
     /// <summary>Who has asked for a run that has not begun yet.</summary>
     public JobOrder? Requested { get; init; }
 
-    /// <summary>
-    /// Only in the stored form, which wraps a state with an order. A host that knows no orders would drop them, and run
-    /// a paused job. It cannot read this form, so it logs an error, and neither runs the job nor writes its znode.
-    /// </summary>
+    /// <summary>How many runs were asked for by hand.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Requests { get; init; }
+
+    /// <summary>Only read: 0.5.0 has stored a state with an order inside an empty one.</summary>
     public JobState? Steered { get; init; }
+
+    /// <summary>Whether it is the state of a key.</summary>
+    [JsonIgnore]
+    public bool IsOfKey { get; init; }
+
+    /// <summary>What an order can depend on: the runs that were asked for, and the pause.</summary>
+    [JsonIgnore]
+    public string Seen => $"{Requests}-{Paused?.At.UtcTicks}";
 
     /// <summary>Whether the newest occurrence that has ended did not succeed.</summary>
     [JsonIgnore]
     public bool HasFailed => Last is { } last && (last.IsOpen ? FailedBefore : last.HasFailed);
+
+    public static string KeysOf(string job) => $"{Parent}/{job}/{Keys}";
+
+    /// <summary>The path of a key's znode.</summary>
+    /// <exception cref="ArgumentException">The key is not valid.</exception>
+    public static string PathOf(string jobPath, string key) => $"{jobPath}/{Keys}/{WorkKeys.NameOf(key)}";
+
+    /// <summary>Whether a state's path is that of a key. A job's own znode is in <see cref="Parent"/>.</summary>
+    public static bool IsKeyPath(string path) =>
+        path.AsSpan(0, Math.Max(path.LastIndexOf('/'), 0)).EndsWith("/" + Keys, StringComparison.Ordinal);
 
     /// <summary>Reads a znode's data; null if it is empty.</summary>
     /// <exception cref="FormatException">It is something else. Nothing overwrites it.</exception>
@@ -70,7 +103,7 @@ internal sealed record JobState(
             JobState? state = stored?.Steered ?? stored;
             return state is { Schedule: not null, TimeZone: not null } && state.After != default
                 && (state.Earlier ?? []).All(IsWhole) && (state.Last is null || IsWhole(state.Last))
-                    ? state
+                    ? state with { IsOfKey = IsKeyPath(path) }
                     : throw new JsonException("A field is missing");
         }
         catch (JsonException e)
@@ -83,17 +116,40 @@ internal sealed record JobState(
         static bool IsWhole(JobRecord? run) => run is { Runner: not null, Outcome: not null };
     }
 
-    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(
-        (Paused ?? Requested) is null ? this : new(null!, null!, default) { Steered = this }, JobJson.Default.JobState);
+    public byte[] ToBytes()
+    {
+        if (!IsOfKey)
+        {
+            return Serialize();
+        }
+
+        int errorLength = KeyErrorLength;
+        JobState state = WithErrorsCutTo(errorLength);
+        byte[] json;
+        while ((json = state.Serialize()).Length > KeyBytes && errorLength > 1)
+        {
+            state = state.Earlier is [_, _, ..] or [{ HasFailed: false }]
+                ? state with { Earlier = WithoutOldest(state.Earlier) }
+                : state.WithErrorsCutTo(errorLength = errorLength * 2 / 3);
+        }
+
+        byte[] padded = new byte[Math.Max(json.Length, KeyBytes)];
+        padded.AsSpan().Fill((byte)' ');
+        json.CopyTo(padded, 0);
+        return padded;
+    }
+
+    /// <summary>Whether one of the runs that are kept has ended with an error on that host.</summary>
+    public bool HasErrorOn(string host) =>
+        Last?.HasErrorOn(host) == true || Earlier?.Any(run => run.HasErrorOn(host)) == true;
 
     /// <summary>The state after an operator's order; null if the order changes nothing.</summary>
-    /// <exception cref="NotSupportedException">The job's runner cannot follow it.</exception>
-    public JobState? Obey(JobAction action, JobOrder order) => action switch
+    /// <param name="action">What to do.</param>
+    /// <param name="order">Who wants it, and when.</param>
+    /// <param name="seen">The <see cref="Seen"/> of the state that the operator saw; null for any.</param>
+    public JobState? Obey(JobAction action, JobOrder order, string? seen) => action switch
     {
-        // Such a runner takes any write to the znode for the loss of its run, which would then be repeated.
-        JobAction.Pause when Paused is null && !TakesOrders && Last is { IsUnderWay: true } =>
-            throw new NotSupportedException(
-                "The job is running on a host of an older release. Pause it after this run, or upgrade its hosts."),
+        _ when IsOutdated(action, seen) => null,
         JobAction.Pause when Paused is null => this with { Paused = order },
         // What became due during the pause is not overdue.
         JobAction.Resume when Paused is not null => this with
@@ -101,30 +157,55 @@ internal sealed record JobState(
             Paused = null,
             Next = Next < order.At ? order.At : Next,
         },
-        JobAction.Run when !TakesOrders => throw new NotSupportedException(
-            "The job's runner is of an older release, which cannot run a job by hand. Upgrade the job's hosts first."),
-        JobAction.Run when Requested is null && Last is not { IsUnderWay: true } => this with { Requested = order },
+        JobAction.Run when Requested is null && Last is not { IsUnderWay: true } => this with
+        {
+            Requested = order,
+            Requests = Requests + 1,
+        },
+        JobAction.Withdraw when Requested is not null => this with { Requested = null },
         _ => null,
+    };
+
+    /// <summary>Whether somebody else has given an order of the same kind since the operator looked.</summary>
+    public bool IsOutdated(JobAction action, string? seen) => seen is not null && action switch
+    {
+        JobAction.Run or JobAction.Withdraw => seen.Split('-')[0] != Seen.Split('-')[0],
+        JobAction.Resume => seen.Split('-')[^1] != Seen.Split('-')[^1],
+        _ => false,
     };
 
     /// <summary>The state when a run has begun.</summary>
     public JobState Begin(JobRecord run)
     {
-        List<JobRecord> earlier = Last is null ? [] : [Last, .. Earlier ?? []];
-        if (earlier.Count > MaxEarlier)
-        {
-            // The newest failure stays, however many runs have succeeded since.
-            bool isKept = earlier.FindIndex(static one => one.HasFailed) == earlier.Count - 1;
-            earlier.RemoveAt(earlier.Count - (isKept ? 2 : 1));
-        }
-
+        IReadOnlyList<JobRecord>? earlier = Last is null ? null : [Last, .. Earlier ?? []];
         return this with
         {
             Next = null,
             Last = run,
-            Earlier = earlier.Count == 0 ? null : earlier,
+            Earlier = earlier?.Count > MaxEarlier ? WithoutOldest(earlier) : earlier,
             FailedBefore = HasFailed,
         };
+    }
+
+    // The newest failure stays, however many runs have succeeded since.
+    private static List<JobRecord>? WithoutOldest(IReadOnlyList<JobRecord> runs)
+    {
+        List<JobRecord> kept = [.. runs];
+        bool isNewestFailure = kept.FindIndex(static run => run.HasFailed) == kept.Count - 1;
+        kept.RemoveAt(kept.Count - (isNewestFailure ? 2 : 1));
+        return kept.Count == 0 ? null : kept;
+    }
+
+    private byte[] Serialize() => JsonSerializer.SerializeToUtf8Bytes(this, JobJson.Default.JobState);
+
+    private JobState WithErrorsCutTo(int length)
+    {
+        return this with { Last = Last is null ? null : Cut(Last), Earlier = Earlier?.Select(Cut).ToList() };
+
+        // The end names the innermost exception.
+        JobRecord Cut(JobRecord run) => run.Error is { } text && text.Length > length
+            ? run with { Error = $"{text[..(length / 2)]}…{text[^((length - 1) / 2)..]}" }
+            : run;
     }
 }
 
@@ -134,6 +215,7 @@ internal enum JobAction
     Pause,
     Resume,
     Run,
+    Withdraw,
 }
 
 /// <summary>Who has paused a job or asked for a run, and when.</summary>
@@ -147,7 +229,7 @@ internal sealed record JobOrder(string By, DateTimeOffset At);
 /// <param name="StartedAt">When it began.</param>
 /// <param name="Outcome">One of <see cref="JobOutcomes"/>.</param>
 /// <param name="EndedAt">When it ended, or was found interrupted; null if neither has happened.</param>
-/// <param name="Error">The exception's type and message.</param>
+/// <param name="Error">The types and messages of the exception and its inner ones.</param>
 internal sealed record JobRecord(
     DateTimeOffset ScheduledFor, int Attempt, int Failures, string Runner, DateTimeOffset StartedAt, string Outcome,
     DateTimeOffset? EndedAt = null, string? Error = null)
@@ -155,7 +237,10 @@ internal sealed record JobRecord(
     /// <summary>Who asked for it; null if the schedule did.</summary>
     public string? RequestedBy { get; init; }
 
-    /// <summary>When its time is over; null if it has no limit.</summary>
+    /// <summary>The <see cref="JobHost.Id"/> of its host.</summary>
+    public string? Host { get; init; }
+
+    /// <summary>When its time is over; null if it has no limit, or has ended.</summary>
     public DateTimeOffset? Deadline { get; init; }
 
     /// <summary>Whether its occurrence has not ended: this run is under way, or another attempt follows.</summary>
@@ -167,6 +252,11 @@ internal sealed record JobRecord(
 
     [JsonIgnore]
     public bool HasFailed => Outcome is JobOutcomes.Failed or JobOutcomes.Abandoned;
+
+    public bool HasErrorOn(string host) => Error is not null && Host == host;
+
+    /// <summary>Whether this is that claim, without an end. An operator's older tool drops newer fields.</summary>
+    public bool IsStill(JobRecord claim) => this with { Host = claim.Host } == claim;
 }
 
 /// <summary>The stored values of <see cref="JobRecord.Outcome"/>.</summary>

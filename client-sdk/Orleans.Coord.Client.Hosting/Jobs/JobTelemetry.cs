@@ -1,20 +1,22 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using Microsoft.Extensions.Hosting;
 
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
 /// A job's metrics and spans. Each of the job's hosts reports its state, because the runner may be the one that hangs.
+/// No metric has a key as a tag: the gauges of a job by key count its keys.
 /// </summary>
-internal sealed class JobTelemetry(CoordJobs jobs, string name) : BackgroundService
+internal static class JobTelemetry
 {
     private const string NameTag = "coord.job.name";
     private const string OutcomeTag = "coord.outcome";
 
     private static readonly TimeSpan Period = TimeSpan.FromSeconds(5);
-    private static readonly ConcurrentDictionary<JobTelemetry, CoordJobStatus> Newest = new();
+
+    // The jobs of all hosts in this process, with the last status that was read of those without keys.
+    private static readonly ConcurrentDictionary<HostedJob, CoordJobStatus?> Jobs = new();
     private static readonly ActivitySource Source = new(CoordClient.TelemetryName);
     private static readonly Meter Meter = new(CoordClient.TelemetryName);
 
@@ -27,17 +29,20 @@ internal sealed class JobTelemetry(CoordJobs jobs, string name) : BackgroundServ
 
     private static readonly Instrument[] Gauges =
     [
-        Gauge("coord.job.failed", "1 from a job's failure until its next success", static job => job.HasFailed),
+        Gauge(
+            "coord.job.failed", "1 from a job's failure until its next success, and while it cannot run",
+            static job => job.HasFailed, countsFaults: true),
         Gauge("coord.job.overdue", "1 while a run is late, or outlasts its time-out", static job => job.IsOverdue),
         Gauge("coord.job.paused", "1 while a job is paused", static job => job.IsPaused),
     ];
 
     /// <summary>Begins a run's span, as the root of a trace.</summary>
-    public static Activity? Begin(string job, JobRecord run)
+    public static Activity? Begin(CoordJobRun run)
     {
         Activity.Current = null;
-        return Source.StartActivity($"job {job}")
-            ?.SetTag(NameTag, job).SetTag("coord.job.scheduled_for", run.ScheduledFor.ToString("O"))
+        return Source.StartActivity($"job {run.Name}")
+            ?.SetTag(NameTag, run.Name).SetTag("coord.job.key", run.Key)
+            .SetTag("coord.job.scheduled_for", run.ScheduledFor.ToString("O"))
             .SetTag("coord.job.attempt", run.Attempt).SetTag("coord.job.requested_by", run.RequestedBy);
     }
 
@@ -53,45 +58,73 @@ internal sealed class JobTelemetry(CoordJobs jobs, string name) : BackgroundServ
         }
     }
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    /// <summary>Reports a job from the application's start until its stop.</summary>
+    public static async Task ReportAsync(HostedJob job, Task started)
     {
-        while (!stoppingToken.IsCancellationRequested)
+        CancellationToken stopping = job.Host.Stopping;
+        await started.WaitAsync(stopping).ConfigureAwait(false);
+        Jobs[job] = null;
+        try
         {
-            if (Array.Exists(Gauges, static gauge => gauge.Enabled))
+            while (true)
             {
-                await ReadAsync(stoppingToken).ConfigureAwait(false);
+                Task changed = job.Runner is JobRunner && Array.Exists(Gauges, static gauge => gauge.Enabled)
+                    ? await ReadAsync(job, stopping).ConfigureAwait(false)
+                    : Task.CompletedTask;
+                await Task.Delay(Period, stopping).ConfigureAwait(false);
+                await changed.WaitAsync(stopping).ConfigureAwait(false);
             }
-
-            await Task.Delay(Period, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-
-        Newest.TryRemove(this, out _);
+        finally
+        {
+            Jobs.TryRemove(job, out _);
+        }
     }
 
-    private static ObservableGauge<int> Gauge(string metric, string description, Func<CoordJobStatus, bool> holds) =>
-        Meter.CreateObservableGauge(
-            metric,
-            () => Newest.Values.Select(
-                job => new Measurement<int>(holds(job) ? 1 : 0, new KeyValuePair<string, object?>(NameTag, job.Name))),
-            unit: null, description);
+    private static ObservableGauge<int> Gauge(
+        string metric, string description, Func<CoordJobStatus, bool> holds, bool countsFaults = false)
+    {
+        return Meter.CreateObservableGauge(metric, Observe, unit: null, description);
 
-    private async Task ReadAsync(CancellationToken stoppingToken)
+        IEnumerable<Measurement<int>> Observe()
+        {
+            foreach ((HostedJob job, CoordJobStatus? last) in Jobs)
+            {
+                // The job's time passes without a write too.
+                List<CoordJobStatus>? all = job.Runner is KeyedJobRunner keyed ? keyed.Statuses()
+                    : last is null ? null
+                    : [new(job.Name, last.State, last.Hosts, job.Clock.GetUtcNow())];
+                bool cannotRun = countsFaults && job.FaultBeside(last) is not null;
+                if (all is not null || cannotRun)
+                {
+                    int count = Math.Max(all?.Count(holds) ?? 0, cannotRun ? 1 : 0);
+                    yield return new(count, new KeyValuePair<string, object?>(NameTag, job.Name));
+                }
+            }
+        }
+    }
+
+    // Returns a task that ends when the job has changed, so an idle job causes no request and no trace.
+    private static async Task<Task> ReadAsync(HostedJob job, CancellationToken stopping)
     {
         try
         {
-            if (await jobs.GetAsync(name, stoppingToken).ConfigureAwait(false) is { } status)
-            {
-                Newest[this] = status;
-            }
+            CoordClient client = job.Source.Current;
+            (ZnodeData? node, Task changed) =
+                await JobRunner.WatchAsync(client, job.Path, stopping).ConfigureAwait(false);
+            int hosts = (await client.ExistsAsync(job.RunnersPath, stopping).ConfigureAwait(false))?.NumChildren ?? 0;
+            Jobs[job] = JobState.Parse(node, job.Path) is { } state
+                ? new(job.Name, state, hosts, job.Clock.GetUtcNow())
+                : null;
+
+            // Only no hosts at all make a difference, and this host is about to be one.
+            return hosts == 0 ? Task.CompletedTask : Task.WhenAny(changed);
         }
-        catch (Exception e) when (
-            e is CoordException or FormatException or OperationCanceledException or ObjectDisposedException)
+        catch (Exception e) when (e is CoordException or FormatException or ObjectDisposedException)
         {
-            // The runner has the same session, and logs the cause. The job's time passes without the servers too.
-            if (Newest.TryGetValue(this, out CoordJobStatus? last))
-            {
-                Newest[this] = new(name, last.State, last.Hosts, jobs.Now);
-            }
+            // The runner has the same session, and logs the cause.
+            Jobs[job] = HostedJob.RefusalIn(e) is null ? Jobs[job] : null;
+            return Task.CompletedTask;
         }
     }
 }

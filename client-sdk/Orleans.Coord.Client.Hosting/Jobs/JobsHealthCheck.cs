@@ -2,8 +2,10 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace Orleans.Coord.Client.Hosting;
 
-/// <summary>Fails if one of the application's jobs has failed or is overdue, on whichever host.</summary>
-internal sealed class JobsHealthCheck(IEnumerable<(string Name, CoordJobs Reader)> jobs) : IHealthCheck
+/// <summary>
+/// Fails if one of the application's jobs has failed or is overdue, on whichever host, or if it cannot run at all.
+/// </summary>
+internal sealed class JobsHealthCheck(IReadOnlyList<HostedJob> jobs) : IHealthCheck
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
@@ -13,20 +15,40 @@ internal sealed class JobsHealthCheck(IEnumerable<(string Name, CoordJobs Reader
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         limit.CancelAfter(Patience);
         HealthStatus failed = context.Registration.FailureStatus;
-        CoordJobStatus?[] found;
+        string?[] found;
         try
         {
-            found = await Task.WhenAll(jobs.Select(job => job.Reader.GetAsync(job.Name, limit.Token)))
-                .ConfigureAwait(false);
+            found = await Task.WhenAll(jobs.Select(job => ProblemOfAsync(job, limit.Token))).ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
             return new(failed, "The jobs cannot be read, because no server answers.");
         }
 
-        string[] problems = [.. found.Select(static job => job?.Problem).OfType<string>()];
+        string[] problems = [.. found.OfType<string>()];
         return problems.Length == 0
             ? HealthCheckResult.Healthy("No job has failed or is overdue.")
             : new(failed, string.Join(' ', problems));
+    }
+
+    private static async Task<string?> ProblemOfAsync(HostedJob job, CancellationToken cancellationToken)
+    {
+        CoordJobStatus? status;
+        try
+        {
+            // A job by key has no status of its own, but the read shows whether the servers answer.
+            status = await new CoordJobs(job.Source).GetAsync(job.Name, cancellationToken).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is FormatException or CoordException { Code: CoordErrorCode.NoAuth })
+        {
+            return CannotRun(e);
+        }
+
+        string? problem = job.Runner is KeyedJobRunner keyed
+            ? CoordJobStatus.ProblemOf(keyed.Statuses())
+            : status?.Problem;
+        return job.FaultBeside(status) is { } fault ? $"{problem} {CannotRun(fault)}".TrimStart() : problem;
+
+        string CannotRun(Exception error) => $"The job {job.Name} cannot run here: {error.Message.TrimEnd('.')}.";
     }
 }

@@ -8,7 +8,17 @@ namespace Orleans.Coord.Diagnostics;
 /// <param name="Path">Its path.</param>
 /// <param name="Job">The job; null if it cannot be shown.</param>
 /// <param name="Error">Why it cannot.</param>
-internal sealed record JobReport(string Path, CoordJobStatus? Job, string? Error = null);
+internal sealed record JobReport(string Path, CoordJobStatus? Job, string? Error = null)
+{
+    /// <summary>Set instead of the job and the error for a job by key, whose keys have the states.</summary>
+    public JobKeys? Keys { get; init; }
+}
+
+/// <summary>A job by key.</summary>
+/// <param name="Count">How many keys it has.</param>
+/// <param name="Hosts">How many processes have it.</param>
+/// <param name="IsBusy">Whether some of its keys are running.</param>
+internal sealed record JobKeys(int Count, int Hosts, bool IsBusy);
 
 /// <summary>Reads and steers jobs for <c>coord jobs</c> and the dashboard.</summary>
 internal sealed class JobBoard(TreeAccess tree)
@@ -18,16 +28,27 @@ internal sealed class JobBoard(TreeAccess tree)
     /// <summary>The parent of the jobs of an application with that root.</summary>
     public static string FolderOf(string root) => Znodes.Under(root, JobState.Parent);
 
+    /// <summary>The path of one key of the job at a path.</summary>
+    /// <exception cref="ArgumentException">The key is not valid.</exception>
+    public static string PathOf(string jobPath, string key) => JobState.PathOf(jobPath, key);
+
     /// <summary>The parents of all jobs that have a host, which the hosts' ephemeral znodes give away.</summary>
     public static IEnumerable<string> FoldersOf(IEnumerable<string> ephemerals) => ephemerals
-        .Select(Znodes.Parent).Where(static election => Znodes.Name(election) == JobState.Runners)
-        .Select(static election => Znodes.Parent(Znodes.Parent(election)))
+        .Select(Znodes.Parent).Select(static parent => Znodes.Name(parent) switch
+        {
+            JobState.Hosts => Znodes.Parent(parent),
+            JobState.Runners => Znodes.Parent(Znodes.Parent(parent)),
+            _ => "",
+        })
         .Where(static folder => folder.EndsWith(JobState.Parent, StringComparison.Ordinal));
 
     /// <summary>A job for programs and for the page.</summary>
     public static JsonObject ToJson(string path, CoordJobStatus job) => new()
     {
         ["path"] = path,
+        ["name"] = job.Name,
+        ["key"] = job.Key,
+        ["seen"] = job.State.Seen,
         ["hosts"] = job.Hosts,
         ["outcome"] = job.Runs is [var last, ..] ? last.OutcomeText : null,
         ["paused"] = job.IsPaused,
@@ -38,63 +59,34 @@ internal sealed class JobBoard(TreeAccess tree)
     };
 
     /// <summary>The jobs in a folder, sorted by name.</summary>
-    public async Task<List<JobReport>> ListAsync(string folder)
-    {
-        List<JobReport> all = [];
-        try
-        {
-            for (string? after = ""; after is not null;)
-            {
-                ZnodeChildrenPage page = await tree.ListAsync(folder, after, Batch);
-                all.AddRange((await Task.WhenAll(page.Names.Select(name => ReadAsync(Znodes.Join(folder, name)))))
-                    .OfType<JobReport>());
-                after = page.HasMore ? page.Names[^1] : null;
-            }
-        }
-        catch (CoordException e) when (e.Code == CoordErrorCode.NoNode)
-        {
-            // No application has had a job here.
-        }
+    public Task<List<JobReport>> ListAsync(string folder) => ReadChildrenAsync(folder, ReadAsync);
 
-        return all;
-    }
+    /// <summary>All keys of a job by key.</summary>
+    public Task<List<JobReport>> ListKeysAsync(string jobPath, JobKeys keys) =>
+        ReadChildrenAsync(Znodes.Join(jobPath, JobState.Keys), path => ReadAsync(path, keys));
 
-    /// <summary>Reads a job; null if no host has had it yet.</summary>
-    public async Task<JobReport?> ReadAsync(string path)
-    {
-        try
-        {
-            if (JobState.Parse(await tree.TryGetAsync(path), path) is not { } state)
-            {
-                return null;
-            }
-
-            Stat? runners = await tree.ExistsAsync(Znodes.Join(path, JobState.Runners));
-            return new(path, new(Znodes.Name(path), state, runners?.NumChildren ?? 0, DateTimeOffset.UtcNow));
-        }
-        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
-        {
-            return new(path, null, $"You may not read {path}.");
-        }
-        catch (FormatException)
-        {
-            return new(path, null, $"{path} does not hold the state of a job.");
-        }
-    }
+    /// <summary>Reads a job or a key; null if there is none.</summary>
+    public Task<JobReport?> ReadAsync(string path) => ReadAsync(path, keys: null);
 
     /// <summary>Gives an order.</summary>
-    /// <returns>Whether it has changed anything, or null if it was refused; and a sentence for the operator.</returns>
+    /// <param name="path">The job or the key.</param>
+    /// <param name="action">What to do.</param>
+    /// <param name="by">Who wants it.</param>
+    /// <param name="seen">The field <c>seen</c> of the job as the operator saw it; null for any state.</param>
+    /// <returns>Whether it has changed anything, and a sentence for the operator.</returns>
     /// <exception cref="FormatException">There is no such job.</exception>
-    public async Task<(bool? IsDone, string Text)> OrderAsync(string path, JobAction action, string by)
+    public async Task<(bool IsDone, string Text)> OrderAsync(
+        string path, JobAction action, string by, string? seen = null)
     {
-        string name = Znodes.Name(path);
+        (string jobPath, string? key) = Split(path);
+        string name = CoordJobStatus.TitleOf(Znodes.Name(jobPath), key);
         while (true)
         {
             ZnodeData? node = await tree.TryGetAsync(path);
             JobState state = JobState.Parse(node, path) ?? throw new FormatException($"There is no job {path}.");
             try
             {
-                if (state.Obey(action, new(by, DateTimeOffset.UtcNow)) is not { } next)
+                if (state.Obey(action, new(by, DateTimeOffset.UtcNow), seen) is not { } next)
                 {
                     return (false, WhyNot(name, action, state));
                 }
@@ -107,12 +99,12 @@ internal sealed class JobBoard(TreeAccess tree)
             {
                 // The job's runner or another operator was faster.
             }
-            catch (NotSupportedException e)
-            {
-                return (null, e.Message);
-            }
         }
     }
+
+    private static (string JobPath, string? Key) Split(string path) => JobState.IsKeyPath(path)
+        ? (Znodes.Parent(Znodes.Parent(path)), WorkKeys.KeyOf(Znodes.Name(path)) ?? Znodes.Name(path))
+        : (path, null);
 
     private static string Done(string name, JobAction action, JobState state) => action switch
     {
@@ -120,14 +112,82 @@ internal sealed class JobBoard(TreeAccess tree)
             $"{name} is paused. Its run on {run.Runner} goes on to its end.",
         JobAction.Pause => $"{name} is paused.",
         JobAction.Resume => $"{name} is resumed.",
+        JobAction.Withdraw => $"The request for a run of {name} is withdrawn.",
         _ => $"{name} runs as soon as a host takes it.",
     };
 
     private static string WhyNot(string name, JobAction action, JobState state) => action switch
     {
         JobAction.Pause => $"{name} is paused already, by {state.Paused!.By}.",
+        JobAction.Resume when state.Paused is { } pause => $"{pause.By} has paused {name} since you looked.",
         JobAction.Resume => $"{name} is not paused.",
+        JobAction.Withdraw when state.Requested is { } other =>
+            $"{other.By} has asked for a run of {name} since you looked.",
+        JobAction.Withdraw => $"No run of {name} waits. It has begun, or was withdrawn.",
         _ when state.Requested is { } other => $"{other.By} has asked for a run of {name} already.",
-        _ => $"{name} is running on {state.Last!.Runner}. Ask again when that run has ended.",
+        _ when state.Last is { IsUnderWay: true } run =>
+            $"{name} is running on {run.Runner}. Ask again when that run has ended.",
+        _ => $"{state.Last?.RequestedBy ?? "Somebody"} has asked for a run of {name} since you looked.",
     };
+
+    private async Task<JobReport?> ReadAsync(string path, JobKeys? keys)
+    {
+        (string jobPath, string? key) = Split(path);
+        try
+        {
+            if (JobState.Parse(await tree.TryGetAsync(path), path) is not { } state)
+            {
+                return key is null && await ReadKeysAsync(path) is { } found ? new(path, null) { Keys = found } : null;
+            }
+
+            keys ??= key is null ? null : await ReadKeysAsync(jobPath);
+            int hosts = keys?.Hosts ?? (await tree.ExistsAsync(Znodes.Join(path, JobState.Runners)))?.NumChildren ?? 0;
+            return new(path, new(Znodes.Name(jobPath), state, hosts, DateTimeOffset.UtcNow, key, keys?.IsBusy == true));
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+        {
+            return new(path, null, $"You may not read {path}.");
+        }
+        catch (FormatException)
+        {
+            return new(path, null, $"{path} does not hold the state of a job.");
+        }
+    }
+
+    private async Task<JobKeys?> ReadKeysAsync(string jobPath)
+    {
+        if (await tree.ExistsAsync(Znodes.Join(jobPath, JobState.Keys)) is not { } keys)
+        {
+            return null;
+        }
+
+        List<ZnodeData> hosts =
+            await ReadChildrenAsync(Znodes.Join(Znodes.Parent(jobPath), JobState.Hosts), tree.TryGetAsync);
+        return new(
+            keys.NumChildren,
+            hosts.Count(host => WorkPlanner.NamesOf(new("", host.Data, 0)).Contains(Znodes.Name(jobPath))),
+            await tree.ExistsAsync(Znodes.Join(jobPath, JobState.Runs)) is { NumChildren: > 0 });
+    }
+
+    private async Task<List<T>> ReadChildrenAsync<T>(string parent, Func<string, Task<T?>> read)
+        where T : class
+    {
+        List<T> all = [];
+        try
+        {
+            for (string? after = ""; after is not null;)
+            {
+                ZnodeChildrenPage page = await tree.ListAsync(parent, after, Batch);
+                all.AddRange(
+                    (await Task.WhenAll(page.Names.Select(name => read(Znodes.Join(parent, name))))).OfType<T>());
+                after = page.HasMore ? page.Names[^1] : null;
+            }
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoNode)
+        {
+            // No application has had a job here.
+        }
+
+        return all;
+    }
 }

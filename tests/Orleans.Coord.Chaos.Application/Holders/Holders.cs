@@ -22,7 +22,7 @@ public static class Holders
     {
         AddSingleton(silo, new Role("inside-singleton", IsRival: false));
         AddJob(silo.Services, new Role($"inside-job@{number}", IsRival: false));
-        silo.Services.AddCoordJob<SteadyJob>(SteadyJob.Schedule, job => job.Name = "steady-inside");
+        silo.Services.AddCoordJob<SteadyJob>("steady-inside", SteadyJob.Schedule);
     }
 
     /// <summary>Holds a lock with the session that all parts of a silo share.</summary>
@@ -67,7 +67,7 @@ public static class Holders
         {
             HostApplicationBuilder builder = NewHost(own);
             AddJob(builder.Services, new Role($"worker-job@{index + 1}", IsRival: false));
-            builder.Services.AddCoordJob<SteadyJob>(SteadyJob.Schedule, job => job.Name = "steady-worker");
+            builder.Services.AddCoordJob<SteadyJob>("steady-worker", SteadyJob.Schedule);
             builder.Services.AddFailingStart(given);
             using IHost host = builder.Build();
             await host.StartAsync();
@@ -127,7 +127,7 @@ public static class Holders
     private static void AddJob(IServiceCollection services, Role role)
     {
         role.Announce();
-        services.AddSingleton(new JobRole(role)).AddCoordJob<LongJob>("* * * * * *", job => job.Name = role.Name);
+        services.AddSingleton(new JobRole(role)).AddCoordJob<LongJob>(role.Name, "* * * * * *");
     }
 
     // Each is an Orleans cluster of its own, as after a split, so only the lock keeps two singletons apart.

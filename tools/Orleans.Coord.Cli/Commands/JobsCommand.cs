@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Globalization;
 using System.Text.Json.Nodes;
 using Orleans.Coord.Client.Hosting;
 
@@ -16,6 +17,11 @@ internal sealed class JobsCommand : CliCommand
     private readonly Option<string?> _pause = NameOption("--pause", "Begin no further run of a job");
     private readonly Option<string?> _resume = NameOption("--resume", "End a job's pause");
     private readonly Option<string?> _run = NameOption("--run", "Run a job once now, even if it is paused");
+    private readonly Option<string?> _withdraw = NameOption("--withdraw", "Take back a --run that has not begun");
+    private readonly Option<string?> _keys = NameOption("--keys", "Show all keys of a job by key");
+
+    private readonly Option<string?> _key =
+        new("--key") { Description = "The key that is meant, for a job by key", HelpName = "KEY" };
 
     /// <inheritdoc/>
     public override string Name => "jobs";
@@ -30,13 +36,15 @@ internal sealed class JobsCommand : CliCommand
         ("coord jobs --history Report", "its last ten runs, with their errors"),
         ("coord jobs --pause Report", "until --resume, also across deployments"),
         ("coord jobs --run Report", "once, on one of its hosts"),
+        ("coord jobs --keys Invoice", "each key of a job by key"),
+        ("coord jobs --pause Invoice --key acme", "one of them"),
         ("coord jobs --json", "with exact times and whole errors"),
     ];
 
-    private Option<string?>[] Choices => [_history, _pause, _resume, _run];
+    private Option<string?>[] Choices => [_history, _pause, _resume, _run, _withdraw, _keys];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_path, .. Choices];
+    public override IReadOnlyList<Symbol> Parameters => [_path, .. Choices, _key];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -44,37 +52,44 @@ internal sealed class JobsCommand : CliCommand
         var board = new JobBoard(new LinkTree(context));
         string folder = JobBoard.FolderOf(context.Path(_path));
         Option<string?>[] chosen = Array.FindAll(Choices, option => context.Get(option) is not null);
-        if (chosen is not [var choice])
+        string? key = context.Get(_key);
+        if (chosen.Length == 0 && key is null)
         {
-            return chosen.Length == 0
-                ? Show(context, folder, await board.ListAsync(folder), WriteJobs)
-                : throw CliException.Usage("Use only one of --history, --pause, --resume and --run.");
+            return await ShowAllAsync(context, board, folder);
+        }
+
+        if (chosen is not [var choice] || (choice == _keys && key is not null))
+        {
+            throw CliException.Usage(
+                "Use one of --history, --pause, --resume, --run and --withdraw, with or without --key. Or use --keys.");
         }
 
         string name = context.Get(choice)!;
-        JobReport report = (JobSchedule.IsName(name) ? await board.ReadAsync(Znodes.Join(folder, name)) : null)
-            ?? throw new CliException($"There is no job '{name}' below {folder}. `coord jobs` lists them.");
-        if (report.Job is not { } job)
+        JobReport report = await FindAsync(board, folder, name, key);
+        if (choice == _keys)
         {
-            throw new CliException(report.Error!);
+            JobKeys keys = report.Keys ?? throw new CliException($"{name} is no job by key.");
+            return Show(context, await board.ListKeysAsync(report.Path, keys), WriteJobs);
         }
 
+        CoordJobStatus job = report.Job ?? throw new CliException(
+            $"{name} is a job by key. Name one with --key. `coord jobs --keys {name}` lists them.");
         if (choice == _history)
         {
-            return Show(context, folder, [report], WriteRuns);
+            return Show(context, [report], WriteRuns);
         }
 
-        JobAction action = choice == _pause ? JobAction.Pause : choice == _resume ? JobAction.Resume : JobAction.Run;
-        (bool? isDone, string text) =
+        JobAction action = Enum.Parse<JobAction>(choice.Name.TrimStart('-'), ignoreCase: true);
+        (bool isDone, string text) =
             await board.OrderAsync(report.Path, action, $"{Environment.UserName}@{Environment.MachineName}");
-        if (isDone is null || (isDone == false && action == JobAction.Run))
+        if (!isDone && action is JobAction.Run or JobAction.Withdraw)
         {
             throw new CliException(Plain(text), ExitCode.Conflict);
         }
 
         context.Report(new JsonObject { ["path"] = report.Path, ["changed"] = isDone }, Plain(text));
 
-        if (job.Hosts == 0 && action != JobAction.Pause)
+        if (job.Hosts == 0 && action is JobAction.Run or JobAction.Resume)
         {
             context.Warn($"no host has the job {name} at the moment.");
         }
@@ -85,45 +100,108 @@ internal sealed class JobsCommand : CliCommand
     private static Option<string?> NameOption(string option, string description) =>
         new(option) { Description = description, HelpName = "JOB" };
 
-    private static int Show(
-        CommandContext context, string folder, List<JobReport> found, Action<CommandContext, CoordJobStatus[]> write)
+    private static async Task<JobReport> FindAsync(JobBoard board, string folder, string name, string? key)
     {
-        JobReport[] readable = [.. found.Where(static one => one.Job is not null)];
-        if (context.Json)
+        string path = Znodes.Join(folder, name);
+        JobReport report = (AddedJob.IsName(name) ? await board.ReadAsync(path) : null)
+            ?? throw new CliException($"There is no job '{name}' below {folder}. `coord jobs` lists them.");
+        if (key is not null && report.Error is null)
         {
-            context.WriteJson(readable.ToJson(static one => JobBoard.ToJson(one.Path, one.Job!)));
+            try
+            {
+                report = await board.ReadAsync(JobBoard.PathOf(path, key))
+                    ?? throw new CliException(Plain($"The job {name} has no key '{key}'."));
+            }
+            catch (ArgumentException e)
+            {
+                throw CliException.Usage(e.Message);
+            }
         }
-        else if (readable.Length > 0)
+
+        return report.Error is null ? report : throw new CliException(report.Error);
+    }
+
+    // Thousands of keys would hide the other jobs, so a job by key has one row. Programs get all keys.
+    private static async Task<int> ShowAllAsync(CommandContext context, JobBoard board, string folder)
+    {
+        List<JobReport> jobs = await board.ListAsync(folder);
+        List<JobReport> found = [.. jobs.Where(static job => job.Keys is null)];
+        var byKey = new TextTable("JOB BY KEY", ">KEYS", ">FAILED", ">OVERDUE", ">PAUSED", "NEXT RUN", ">HOSTS");
+        foreach (JobReport job in jobs.Where(static job => job.Keys is not null))
         {
-            write(context, [.. readable.Select(static one => one.Job!)]);
+            List<JobReport> keys = await board.ListKeysAsync(job.Path, job.Keys!);
+            CoordJobStatus[] all = [.. keys.Select(static key => key.Job).OfType<CoordJobStatus>()];
+            found.AddRange(keys);
+            byKey.Add(
+                new(Plain(Znodes.Name(job.Path)), context.Paint.Name),
+                $"{keys.Count}",
+                $"{all.Count(static key => key.HasFailed)}",
+                $"{all.Count(static key => key.IsOverdue)}",
+                $"{all.Count(static key => key.IsPaused)}",
+                Time(all.Min(static key => key.NextRunAt)),
+                Hosts(context.Paint, job.Keys!.Hosts));
         }
-        else if (found.Count == 0)
+
+        if (jobs.Count == 0 && !context.Json)
         {
             context.Note($"there are no jobs below {folder}");
         }
 
-        foreach (string problem in found.Select(static one => one.Job?.Problem ?? one.Error).OfType<string>())
+        return Show(context, found, (_, all) =>
+        {
+            WriteJobs(context, Array.FindAll(all, static job => job.Key is null));
+            if (jobs.Exists(static job => job.Keys is not null))
+            {
+                byKey.Write(context.Out, context.Paint, withHeadings: !context.Quiet);
+            }
+        });
+    }
+
+    private static int Show(
+        CommandContext context, List<JobReport> found, Action<CommandContext, CoordJobStatus[]> write)
+    {
+        JobReport[] readable = [.. found.Where(static one => one.Job is not null)];
+        CoordJobStatus[] jobs = [.. readable.Select(static one => one.Job!)];
+        if (context.Json)
+        {
+            context.WriteJson(readable.ToJson(static one => JobBoard.ToJson(one.Path, one.Job!)));
+        }
+        else
+        {
+            write(context, jobs);
+        }
+
+        string[] problems =
+            [.. jobs.GroupBy(static job => job.Name).Select(CoordJobStatus.ProblemOf).OfType<string>()];
+        foreach (string problem in problems.Concat(found.Select(static one => one.Error).OfType<string>()))
         {
             context.Note(Plain(problem));
         }
 
-        return readable.Any(static one => one.Job!.Problem is not null) ? ExitCode.Failed : ExitCode.Ok;
+        return problems.Length > 0 ? ExitCode.Failed : ExitCode.Ok;
     }
 
     private static void WriteJobs(CommandContext context, CoordJobStatus[] jobs)
     {
-        var table = new TextTable("JOB", "SCHEDULE", "LAST RUN", "OUTCOME", "RUNNER", "NEXT RUN", ">HOSTS", "ERROR");
+        if (jobs.Length == 0)
+        {
+            return;
+        }
+
+        var table = new TextTable(
+            jobs[0].Key is null ? "JOB" : "KEY", "SCHEDULE", "LAST RUN", "OUTCOME", "RUNNER", "NEXT RUN", ">HOSTS",
+            "ERROR");
         foreach (CoordJobStatus job in jobs)
         {
             CoordJobRunStatus? last = job.Runs is [var newest, ..] ? newest : null;
             table.Add(
-                new(job.Name, context.Paint.Name),
+                new(Plain(job.Key ?? job.Name), context.Paint.Name),
                 Short($"{job.Schedule} {job.TimeZone}"),
                 Time(last?.StartedAt),
                 last is null ? "-" : Outcome(context.Paint, last),
                 Short(last?.Runner ?? "-"),
                 Next(context.Paint, job),
-                new($"{job.Hosts}", job.Hosts == 0 ? context.Paint.Bad : context.Paint.Good),
+                Hosts(context.Paint, job.Hosts),
                 Short(last?.Error ?? ""));
         }
 
@@ -147,6 +225,8 @@ internal sealed class JobsCommand : CliCommand
         table.Write(context.Out, context.Paint, withHeadings: !context.Quiet);
     }
 
+    private static Cell Hosts(Paint paint, int hosts) => new($"{hosts}", hosts == 0 ? paint.Bad : paint.Good);
+
     private static Cell Next(Paint paint, CoordJobStatus job) => job switch
     {
         { IsOverdue: true } => new Cell("overdue", paint.Bad),
@@ -164,8 +244,9 @@ internal sealed class JobsCommand : CliCommand
             _ => paint.Bad,
         });
 
+    // The schedule beside it has a zone of its own, so a time in this machine's zone must say which that is.
     private static string Time(DateTimeOffset? time) =>
-        time is { } known ? Units.Time(known.ToUnixTimeMilliseconds()) : "-";
+        time?.ToLocalTime().ToString("yyyy-MM-dd HH:mm:ss zzz", CultureInfo.InvariantCulture) ?? "-";
 
     private static string Short(string text) => Plain(text.Length > TextColumns ? text[..TextColumns] + "…" : text);
 

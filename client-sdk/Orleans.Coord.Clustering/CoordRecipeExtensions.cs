@@ -35,7 +35,7 @@ public static class CoordRecipeExtensions
     /// <typeparam name="TGrain">The grains' class, which has a <c>[GrainType]</c>.</typeparam>
     /// <param name="silo">The silo under construction.</param>
     /// <param name="configure">Sets options; null for the defaults.</param>
-    public static ISiloBuilder AddCoordSingletonPerKey<TGrain>(
+    public static ISiloBuilder AddCoordSingletonByKey<TGrain>(
         this ISiloBuilder silo, Action<CoordSingletonOptions>? configure = null)
         where TGrain : SingletonGrain
     {

@@ -230,7 +230,7 @@ public sealed class KeyedSingletonTests : TwoSilos
         silo.Services.AddSingleton(_witness).AddSingleton<ILoggerProvider>(new OneLog(_log));
         if (_hasClass)
         {
-            silo.AddCoordSingletonPerKey<PollerGrain>();
+            silo.AddCoordSingletonByKey<PollerGrain>();
         }
     }
 
@@ -310,7 +310,7 @@ public sealed class KeysInAFullTreeTests
                     cluster.Member(options);
                     options.Settings["MaxTreeBytes"] = $"{treeBytes}";
                 })
-                .AddCoordSingletonPerKey<PollerGrain>().Services.AddSingleton(witness));
+                .AddCoordSingletonByKey<PollerGrain>().Services.AddSingleton(witness));
             return (host, host.Services.GetRequiredService<CoordSingletonKeys>());
         }
     }

@@ -90,7 +90,7 @@ public sealed class SingletonStartTests : IAsyncLifetime
     [Fact]
     public async Task A_login_protects_the_states_and_the_keys()
     {
-        IHost host = await StartAsync(silo => silo.AddCoordSingletonPerKey<PollerGrain>().Services.AddSingleton(
+        IHost host = await StartAsync(silo => silo.AddCoordSingletonByKey<PollerGrain>().Services.AddSingleton(
             _ => _server.CreateDataSource(static options => options.Auth.Add(CoordAuth.Digest("shop", "secret")))));
         await host.Services.GetRequiredService<CoordSingletonKeys>().AddAsync(PollerGrain.Name, "ann");
         await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IPollerGrain>("ann").AddAsync();

@@ -35,7 +35,7 @@ public sealed class Printing : Grain
     public static void Configure(ISiloBuilder silo)
     {
         silo.AddCoordSingleton<Importer>();
-        silo.AddCoordSingletonPerKey<Poller>();
+        silo.AddCoordSingletonByKey<Poller>();
         AddStreams(silo);
     }
 

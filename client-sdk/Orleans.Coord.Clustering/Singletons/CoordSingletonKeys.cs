@@ -4,7 +4,7 @@ using Orleans.Coord.Client.Hosting;
 namespace Orleans.Coord.Clustering;
 
 /// <summary>
-/// Adds, lists and removes the keys of the classes that silos have added with <c>AddCoordSingletonPerKey</c>. Each key
+/// Adds, lists and removes the keys of the classes that silos have added with <c>AddCoordSingletonByKey</c>. Each key
 /// is a singleton, with its own lock, fencing token and state. A key is any text of up to 1,000 bytes in UTF-8. Those
 /// silos can inject this, and others after <c>AddCoordSingletonKeys</c>. Safe for concurrent use.
 /// </summary>
@@ -107,6 +107,6 @@ public sealed class CoordSingletonKeys
             ?? await client.ExistsAsync(keys, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false);
         return found is not null ? client : throw new KeyNotFoundException(
             $"No silo has had a singleton '{grainType}' with keys, so {keys} does not exist. Check the name in "
-            + "[GrainType] and the ServiceId, and start a silo that calls AddCoordSingletonPerKey for the class.");
+            + "[GrainType] and the ServiceId, and start a silo that calls AddCoordSingletonByKey for the class.");
     }
 }

@@ -23,7 +23,7 @@ public interface ISingletonGrain : IGrain
 
 /// <summary>
 /// A grain that is always active, and works on one silo at a time. Give it a <c>[GrainType]</c>, and add it with
-/// <c>AddCoordSingleton</c> or <c>AddCoordSingletonPerKey</c>. Orleans may activate any grain twice, so the work runs
+/// <c>AddCoordSingleton</c> or <c>AddCoordSingletonByKey</c>. Orleans may activate any grain twice, so the work runs
 /// only while its activation holds a lock. It is an ordinary grain otherwise, and may have interfaces of its own.
 /// </summary>
 [Immovable]

@@ -13,7 +13,7 @@ namespace Orleans.Coord.InStore;
 internal static class Silos
 {
     public const string Usage =
-        "store DATABASE REDIS PORT [CLIENT-PORT] | cluster MEMBERS KEY ADDRESS FOLDER CLIENT-PORT";
+        "store DATABASE REDIS PORT [CLIENT-PORT] | cluster MEMBERS KEY [ADDRESS FOLDER CLIENT-PORT]";
 
     private const string TimesToLive = "ExtendedTypes";
 
@@ -51,6 +51,10 @@ internal static class Silos
                     (cluster.DataDirectory, cluster.ClientPort) = (data, Number(port));
                     cluster.Settings[TimesToLive] = "true";
                 }));
+                return true;
+            case ["cluster", string members, string key]:
+                builder.UseOrleans(silo =>
+                    silo.UseCoordCluster(cluster => (cluster.Members, cluster.Key) = (members, key)));
                 return true;
             default:
                 return false;

@@ -17,10 +17,10 @@ public static class Holders
 
     private static readonly Habit[] _habits = Enum.GetValues<Habit>();
 
-    /// <summary>Adds a singleton and a job that all silos of the application want, and a job of this silo.</summary>
+    /// <summary>Adds singletons and a job that all silos of the application want, and a job of this silo.</summary>
     public static void AddInside(ISiloBuilder silo, string number)
     {
-        AddSingleton(silo, new Role("inside-singleton", IsRival: false));
+        AddSingleton(silo, "inside-singleton").AddCoordSingletonByKey<TenantSingleton>();
         AddJob(silo.Services, new Role($"inside-job@{number}", IsRival: false));
         silo.Services.AddCoordJob<SteadyJob>("steady-inside", SteadyJob.Schedule);
     }
@@ -34,7 +34,8 @@ public static class Holders
         IServiceCollection registered, IServiceProvider services, string silo, CancellationToken stopping)
         => Task.WhenAll(_habits.Select(habit => SessionHolder.RunAsync(
             NewSource(registered, services), new(SessionHolder.NameOf("inside", "lock", habit, silo), IsRival: false),
-            "lock", habit, stopping)).Append(SessionHolder.RunOnThreadAsync(
+            "lock", habit, stopping)).Append(KeyedWork.ChangeSingletonsAsync(services, stopping))
+            .Append(SessionHolder.RunOnThreadAsync(
                 services.GetRequiredService<CoordDataSource>(), new($"inside-thread@{silo}", IsRival: false),
                 stopping)));
 
@@ -57,7 +58,7 @@ public static class Holders
     public static Task RunOutsideAsync(string[] servers, int silosWithHolders) => Task.WhenAll(
     [
         .. Enumerable.Range(1, servers.Length).SelectMany(silo => AtPortOf(silo, servers)),
-        .. Enumerable.Range(1, servers.Length).Select(silo => RunSingletonsAsync(silo, servers)),
+        .. Enumerable.Range(1, servers.Length).Select(silo => RunSingletonAsync(silo, servers)),
         .. Enumerable.Range(1, silosWithHolders).SelectMany(silo => RivalsOfInside(silo, servers)),
     ]);
 
@@ -68,12 +69,16 @@ public static class Holders
             HostApplicationBuilder builder = NewHost(own);
             AddJob(builder.Services, new Role($"worker-job@{index + 1}", IsRival: false));
             builder.Services.AddCoordJob<SteadyJob>("steady-worker", SteadyJob.Schedule);
+            builder.Services.AddCoordJobByKey<TenantJob>(KeyedWork.Name);
             builder.Services.AddFailingStart(given);
             using IHost host = builder.Build();
             await host.StartAsync();
+            CancellationToken stopping =
+                host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+            _ = KeyedWork.ChangeJobsAsync(host.Services, stopping);
             _ = SessionHolder.RunOnThreadAsync(
                 host.Services.GetRequiredService<CoordDataSource>(), new($"worker-thread@{index + 1}", IsRival: false),
-                host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping);
+                stopping);
             await host.WaitForShutdownAsync();
         }));
 
@@ -127,26 +132,30 @@ public static class Holders
     private static void AddJob(IServiceCollection services, Role role)
     {
         role.Announce();
-        services.AddSingleton(new JobRole(role)).AddCoordJob<LongJob>(role.Name, "* * * * * *");
+        services.AddSingleton(new JobRole(role))
+            .AddCoordJob<LongJob>(role.Name, "* * * * * *", static job => job.Application = "chaos");
     }
 
-    // Each is an Orleans cluster of its own, as after a split, so only the lock keeps two singletons apart.
-    private static Task RunSingletonsAsync(int silo, string[] servers)
+    // The holder is an Orleans cluster of its own. The rival waits at its lock, as a second activation does.
+    private static Task RunSingletonAsync(int silo, string[] servers)
     {
+        string name = $"singleton@{silo}";
         HostApplicationBuilder builder = NewHost(servers[silo - 1]);
-        builder.UseOrleans(host =>
+        builder.UseOrleans(host => AddSingleton(
+            host.UseLocalhostClustering(FirstSiloPort + silo, gatewayPort: 0, serviceId: "outside"), name));
+        var rival = new Role(name, IsRival: true)
         {
-            host.UseLocalhostClustering(FirstSiloPort + silo, gatewayPort: 0);
-            AddSingleton(host, new Role($"singleton@{silo}", IsRival: false));
-            AddSingleton(host, new Role($"singleton@{(silo % servers.Length) + 1}", IsRival: true));
-        });
-        return builder.Build().RunAsync();
+            Path = $"/orleans/outside/singletons/{Uri.EscapeDataString($"idle/{name}")}/lock",
+        };
+        return Task.WhenAll(
+            builder.Build().RunAsync(),
+            SessionHolder.RunOnThreadAsync(CoordDataSource.Create(OthersThan(silo, servers)), rival, default));
     }
 
-    private static void AddSingleton(ISiloBuilder silo, Role role)
+    private static ISiloBuilder AddSingleton(ISiloBuilder silo, string name)
     {
-        role.Announce();
-        silo.AddCoordSingleton<IdleSingleton>(role.Name).Services.AddSingleton(role);
+        new Role(name, IsRival: false).Announce();
+        return silo.AddCoordSingleton<IdleSingleton>(name);
     }
 
     private static HostApplicationBuilder NewHost(string servers)

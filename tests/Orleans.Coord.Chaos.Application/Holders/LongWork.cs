@@ -33,13 +33,13 @@ public sealed class SteadyJob(IHostApplicationLifetime lifetime) : ICoordJob
     }
 }
 
-/// <summary>A singleton that only holds. Its key is the name of one of its silo's roles.</summary>
-[GrainType("idlesingleton")]
-public sealed class IdleSingleton(IEnumerable<Role> roles, IHostApplicationLifetime lifetime) : SingletonGrain
+/// <summary>A singleton that only holds. Its key is its name at the witness.</summary>
+[GrainType("idle")]
+public sealed class IdleSingleton(IHostApplicationLifetime lifetime) : SingletonGrain
 {
     protected override Task RunAsync(CoordHandle hold, CancellationToken lost)
     {
         Mishaps.RequireStarted(lifetime, this.GetPrimaryKeyString());
-        return roles.Single(role => role.Name == this.GetPrimaryKeyString()).HoldOnThreadAsync(hold.FencingToken, lost);
+        return new Role(this.GetPrimaryKeyString(), IsRival: false).HoldOnThreadAsync(hold.FencingToken, lost);
     }
 }

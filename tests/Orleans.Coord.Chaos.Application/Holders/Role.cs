@@ -10,11 +10,12 @@ namespace ChaosApplication;
 /// <param name="IsRival">Which of the two this is.</param>
 public sealed record Role(string Name, bool IsRival)
 {
-    private const int RivalLooks = 4;
-
     private static readonly TimeSpan _look = TimeSpan.FromMilliseconds(250);
 
-    public string Path => $"/promises/{Name}";
+    public string Path { get; init; } = $"/promises/{Name}";
+
+    /// <summary>After so many looks at the name, it gives the name back.</summary>
+    public int MostLooks { get; init; } = IsRival ? 4 : int.MaxValue;
 
     /// <summary>Tells the witness that this name should have a holder whenever all is well.</summary>
     public void Announce() => Facts.Print("contends", Stopwatch.GetTimestamp(), Name);
@@ -42,7 +43,7 @@ public sealed record Role(string Name, bool IsRival)
     /// <param name="stopping">Gives it up.</param>
     public async Task<bool> HoldAsync(long token, Func<bool> isHeld, CancellationToken stopping)
     {
-        for (int looks = 0; !IsRival || looks < RivalLooks; looks++)
+        for (int looks = 0; looks < MostLooks; looks++)
         {
             // The time is taken first, so a pause of this process never makes the hold look longer.
             long moment = Stopwatch.GetTimestamp();
@@ -69,7 +70,7 @@ public sealed record Role(string Name, bool IsRival)
 
             // After a freeze, this thread may wake before the one that cancels. So a look counts for two looks ago.
             Queue<long> moments = new(Enumerable.Repeat(Stopwatch.GetTimestamp(), 2));
-            for (int looks = 0; !IsRival || looks < RivalLooks; looks++, Thread.Sleep(_look))
+            for (int looks = 0; looks < MostLooks; looks++, Thread.Sleep(_look))
             {
                 moments.Enqueue(Stopwatch.GetTimestamp());
                 if (linked.IsCancellationRequested)

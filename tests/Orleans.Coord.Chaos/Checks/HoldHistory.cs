@@ -63,8 +63,9 @@ internal sealed class HoldHistory
         }
     }
 
-    /// <summary>The names that have not been with their holders since a moment.</summary>
+    /// <summary>The names that have not been with their holders since a moment. Passing keys need none.</summary>
     public string[] Unheld(long since) => Ask(() => _names
+        .Where(one => !one.Key.StartsWith("passing", StringComparison.Ordinal))
         .Where(one => !one.Value.Values.Any(hold => !hold.IsOfRival && (hold.Until > since || hold.IsVoid)))
         .Select(one => one.Key).ToArray());
 

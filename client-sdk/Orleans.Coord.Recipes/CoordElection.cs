@@ -45,6 +45,7 @@ public sealed class CoordElection : ICoordElection
         {
             AsksForPlace = place => _lastPlace = place,
             HasPlace = () => HasPlace?.Invoke(),
+            NameNote = Jute.ContenderName.ElectionNote,
         };
     }
 

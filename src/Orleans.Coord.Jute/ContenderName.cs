@@ -13,6 +13,9 @@ public readonly record struct ContenderName(bool IsShared, int Sequence)
     /// <summary>All that the rule looks at is in the last bytes of a name.</summary>
     public const int MaxBytes = 20;
 
+    /// <summary>This SDK's candidates have it in their names. So tools can tell a standby from a slow lock.</summary>
+    public const string ElectionNote = "-candidate";
+
     private const int Digits = 10;
 
     /// <summary>Reads a name. Returns false if it is not a contender's.</summary>

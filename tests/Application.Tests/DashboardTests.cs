@@ -49,7 +49,7 @@ public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
             coord, services: static all => all.AddCoordJob<Failing>("Failing", "@yearly", job => job.Retries = 0));
         await using CoordHandle stuck = await coord.CreateLock("/locks/a").AcquireAsync();
         Task<CoordHandle> waiting = coord.CreateLock("/locks/a").AcquireAsync();
-        JsonNode holder = (await AskAsync("locks?path=/locks")).Body["locks"]![0]!["holders"]![0]!;
+        JsonNode holder = (await AskAsync("locks?filter=/LOCKS")).Body["locks"]![0]!["holders"]![0]!;
         Assert.Equal(($"{stuck.FencingToken}", true), ((string)holder["token"]!, (bool)holder["notices"]!));
 
         string free = $$"""{"action": "delete", "czxid": "0x{{stuck.FencingToken:x}}"}""";
@@ -63,8 +63,8 @@ public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
         Assert.True((bool)(await AskAsync($"job?path={JobPath}&action=pause", "")).Body["done"]!);
         Assert.True((bool)(await AskAsync($"job?path={JobPath}&action=run", "")).Body["done"]!);
         await Eventually.TrueAsync(
-            async () => (await AskAsync("overview")).Body["warnings"]!.AsArray() is [var one]
-                && (string?)one == "The job Failing has failed: IOException: Full.",
+            async () => (await AskAsync("troubles")).Body["troubles"]!.AsArray() is [var one]
+                && (string?)one!["text"] == "The job Failing has failed: IOException: Full.",
             "the failure");
         Assert.True((await new CoordJobs(coord).GetAsync(nameof(Failing)))!.IsPaused);
     }

@@ -60,6 +60,9 @@ public sealed class DashboardTests
     [InlineData("sessions")]
     [InlineData("locks")]
     [InlineData("jobs")]
+    [InlineData("singletons")]
+    [InlineData("troubles")]
+    [InlineData("pulse")]
     [InlineData("elections")]
     [InlineData("znode?path=/a")]
     [InlineData("children?path=/a")]
@@ -112,7 +115,7 @@ public sealed class DashboardTests
         JsonNode answer = await ApiAsync(gateway, "overview");
         Assert.Equal((3, "leader"), ((int)answer["id"]!, (string)answer["state"]!));
         Assert.Equal(
-            ["3 leader serves clients 0", "4 observer behind 17", "5 follower cannot be reached 99"],
+            ["3 leader serves clients 0", "4 observer behind 17", "5 voter cannot be reached 99"],
             answer["members"]!.AsArray().Select(one => $"{one!["name"]} {one["role"]} {one["state"]} {one["lag"]}"));
         Assert.Equal(
             [
@@ -182,7 +185,7 @@ public sealed class DashboardTests
     public async Task The_sessions_say_whether_some_are_missing(bool isCutShort)
     {
         await using GatewayFixture gateway = await StartAsync(FakeReport.Sample with { IsCutShort = isCutShort });
-        Assert.Equal(isCutShort, (bool)(await ApiAsync(gateway, "sessions"))["incomplete"]!);
+        Assert.Equal(isCutShort, (await ApiAsync(gateway, "sessions"))["notes"]!.AsArray().Count > 0);
     }
 
     [Fact]
@@ -207,7 +210,35 @@ public sealed class DashboardTests
             Sessions =
                 [.. Enumerable.Range(1, 0x500).Select(static id => FakeReport.Sample.Sessions[0] with { Id = id })],
         });
-        Assert.Equal("0x500", (string?)(await ApiAsync(gateway, "sessions?id=0x500"))["sessions"]![0]!["id"]);
+        Assert.Equal("0x500", (string?)(await ApiAsync(gateway, "sessions?filter=0x500"))["sessions"]![0]!["id"]);
+    }
+
+    [Fact]
+    public async Task The_filter_searches_all_paths_of_a_session_and_a_silos_own_says_where_it_is()
+    {
+        string[] paths = [.. Enumerable.Range(100, 200).Select(static i => $"/e{i}")];
+        await using GatewayFixture gateway = await StartAsync(
+            FakeReport.Sample with { Sessions = [new(5, 10_000, null, paths, "255.255.255.255:1")] });
+        JsonNode found = Assert.Single((await ApiAsync(gateway, "sessions?filter=/E299"))["sessions"]!.AsArray())!;
+        Assert.Equal(("/e299", "inside a silo"), ((string)found["ephemerals"]![0]!, (string)found["client"]!));
+    }
+
+    [Fact]
+    public async Task A_costly_survey_is_shared_by_the_pages_of_one_caller_only()
+    {
+        // So many that the survey is kept for the longest time.
+        string[] paths = [.. Enumerable.Range(0, 600_000).Select(static i => $"/orleans/{i}"), "/group/ann"];
+        var tree = new FakeTree { Readers = "ann:secret" };
+        tree.Put(paths[^1], "");
+        await using GatewayFixture gateway = await StartAsync(
+            FakeReport.Sample with { Sessions = [new(5, 10_000, null, paths)] }, tree: tree);
+        (string, string?) ann = ("Coord-Identity", "digest " + Convert.ToBase64String("ann:secret"u8));
+        Assert.Equal(1, (int)(await ApiAsync(gateway, "locks", ann))["total"]!);
+        tree.Callers.Clear();
+        Assert.Equal(1, (int)(await ApiAsync(gateway, "locks?filter=GROUP", ann))["matches"]!);
+        Assert.Empty(tree.Callers);
+        await ApiAsync(gateway, "locks");
+        Assert.Equal(["ip"], tree.Callers.Select(static caller => caller.Scheme).Distinct());
     }
 
     [Fact]
@@ -229,8 +260,12 @@ public sealed class DashboardTests
         Assert.Equal(2, (int)shown["stat"]!["children"]!);
         Assert.Equal(("127.0.0.1", "digest", "ann:secret"), Of(tree.Callers[^1]));
 
-        JsonNode unreadable = await ApiAsync(gateway, "znode?path=/a", ("Coord-Identity", "digest ann:secret"));
-        Assert.Equal("The header Coord-Identity cannot be read", (string?)unreadable["error"]);
+        foreach (string wrong in (string[])["ann:secret", Convert.ToBase64String("ann"u8)])
+        {
+            JsonNode unreadable = await ApiAsync(gateway, "znode?path=/a", ("Coord-Identity", "digest " + wrong));
+            Assert.Equal("The header Coord-Identity cannot be read as user:password", (string?)unreadable["error"]);
+        }
+
         Assert.StartsWith("This is not a valid path", (string?)(await ApiAsync(gateway, "znode?path=a"))["error"],
             StringComparison.Ordinal);
     }
@@ -300,7 +335,7 @@ public sealed class DashboardTests
             FakeReport.Sample with { Sessions = [new(5, 10_000, null, paths)] }, tree: tree);
         JsonNode answer = await ApiAsync(gateway, "locks");
         Assert.Equal("/l", (string?)Assert.Single(answer["locks"]!.AsArray())!["path"]);
-        Assert.Equal(1, (int)answer["left_out"]!);
+        Assert.StartsWith("1 ephemeral", (string?)Assert.Single(answer["notes"]!.AsArray()), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -73,9 +73,9 @@ class Browser:
     def text(self):
         return self.run("document.body.innerText")
 
-    def wait_for(self, script, what):
+    def wait_for(self, script, what, patience=PATIENCE):
         """Waits until a script's value is true."""
-        end = time.monotonic() + PATIENCE
+        end = time.monotonic() + patience
         while not self.run(script):
             assert time.monotonic() < end, f"{what} did not come; the page shows:\n{self.text()}\n{self.complaints}"
             time.sleep(0.05)
@@ -88,6 +88,20 @@ class Browser:
             if kind != "char" or key == "Enter":
                 self._call("Input.dispatchKeyEvent", type=kind, key=key, code=code, windowsVirtualKeyCode=number,
                            text="\r" if kind == "char" else "", **more)
+
+    def spot(self, element):
+        """The middle of the element that a script finds, after scrolling it into sight."""
+        return self.run(f"""{{ const one = {element}; one.scrollIntoView({{block: 'nearest'}});
+            const box = one.getBoundingClientRect(); ({{x: box.x + box.width / 2, y: box.y + box.height / 2}}) }}""")
+
+    def click(self, spot, held=lambda: None):
+        """With the mouse. `held` runs while its button is down."""
+        self._call("Input.dispatchMouseEvent", type="mousePressed", button="left", clickCount=1, **spot)
+        held()
+        self._call("Input.dispatchMouseEvent", type="mouseReleased", button="left", clickCount=1, **spot)
+
+    def forget_cookies(self):
+        self._call("Network.clearBrowserCookies")
 
     def dark(self):
         self._call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": "dark"}])

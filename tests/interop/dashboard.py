@@ -42,6 +42,9 @@ REPORT = {"schedule": "0 3 * * *", "timeZone": "Europe/Berlin", "after": "2030-0
           "last": {"attempt": 2, "runner": "web-1:7", "startedAt": "2030-06-15T01:00:00.1234567+00:00",
                    "outcome": "retrying", "error": "IOException: <b>full"}}
 JOBS = 12_000
+# The job has no host, and the lock is slow. Their lines have links, and those about the servers have none.
+ONLY_WORK_IS_IN_TROUBLE = ("!!document.querySelector('.warnings')"
+                           " && !document.querySelector('.warnings li:not(:has(a))')")
 HAS_ASKED = "document.querySelector('main').getAttribute('aria-busy') === 'false'"
 
 
@@ -187,7 +190,7 @@ def test_members_and_locks(group, axe):
         # The browser itself notes that the silo said 401.
         page.complaints.clear()
         group.log_in(page, member)
-        page.wait_for("document.body.innerText.includes('No problems found')", "a calm overview")
+        page.wait_for(ONLY_WORK_IS_IN_TROUBLE, "calm servers")
         page.wait_for("document.querySelector('.chart path.line0').getAttribute('d').includes('L')", "a chart's line")
         page.wait_for("document.querySelectorAll('tbody .badge').length === 3"
                       " && document.querySelectorAll('tbody .badge.leader').length === 1", "three members, one leader")
@@ -297,7 +300,7 @@ def test_editor(group, axe):
         axe.look(page, "a new child")
         page.type("made")
         page.press("Tab", "Tab", 9)
-        page.type('{"size": 12345678901234567890}')
+        page.type('{"size":12345678901234567890}')
         picture(page, "desktop-create")
         click(page, "Create")
         page.wait_for("location.hash.endsWith('made') && !!document.querySelector('pre')", "the new znode")
@@ -453,7 +456,7 @@ def test_edges(group, _):
         page.run("scrollTo(0, document.body.scrollHeight)")
         group.second.must(zkwire.put("/zookeeper-tools", b"changed"))
         click(page, "Delete it")
-        page.wait_for(in_sight(".notice .problem"), "the refusal")
+        page.wait_for(in_sight("#notice .problem"), "the refusal")
         assert script_errors(page) == [], page.complaints
 
 
@@ -521,7 +524,7 @@ def test_phone(group, axe):
     with Browser(390, 844) as page:
         page.dark()
         group.log_in(page, group.members[0], ANN)
-        page.wait_for("document.body.innerText.includes('No problems found')", "a calm overview")
+        page.wait_for(ONLY_WORK_IS_IN_TROUBLE, "calm servers")
         show(page, "#tree=%2Fapp%2Fsecret", "for ann only")
         fits(page)
         axe.check(page, "phone", dark=True)

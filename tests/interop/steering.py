@@ -174,7 +174,8 @@ def test_silence():
     """each view of an application says that the application or its store is frozen, and recovers by itself"""
     with shops([]) as (_, shop), Browser(1400, 500) as page:
         shop.log_in(page, "ann")
-        for view, text in {"overview": "Round trip", "locks": "runners", "jobs": "Stock", "tree": "Children"}.items():
+        views = {"overview": "Round trip", "locks": "There are none", "jobs": "Stock", "tree": "Children"}
+        for view, text in views.items():
             show(page, "#" + view, text)
             with dashboard.frozen(shop.process.pid):
                 dashboard.is_warned(page, view)

@@ -107,7 +107,6 @@ internal sealed class ApplicationDashboard(string? clientKey, bool isReadOnly) :
         long began = Stopwatch.GetTimestamp();
         await client.SyncAsync("/", context.RequestAborted);
         TimeSpan roundTrip = Stopwatch.GetElapsedTime(began);
-        List<JobReport> jobs = await new JobBoard(TreeOf(context)).ListAsync(JobState.Parent);
         return new JsonObject
         {
             ["process"] = JobRunner.Runner,
@@ -115,10 +114,6 @@ internal sealed class ApplicationDashboard(string? clientKey, bool isReadOnly) :
             ["timeout_ms"] = client.SessionTimeout.TotalMilliseconds,
             ["round_trip_ms"] = roundTrip.TotalMilliseconds,
             ["last_zxid"] = DashboardJson.Hex(client.LastZxid),
-            ["jobs"] = jobs.Count,
-            ["paused"] = jobs.Count(static one => one.Job?.IsPaused == true),
-            ["warnings"] = new JsonArray([.. jobs.Select(static one => one.Job?.Problem ?? one.Error).OfType<string>()
-                .Select(static text => JsonValue.Create(text))]),
             ["error"] = null,
         };
     }

@@ -25,9 +25,10 @@ internal sealed class ChildSearch(string filter)
             [.. names.Where(name => name.Contains(filter, StringComparison.OrdinalIgnoreCase)).Take(MaxNames + 1)];
         return new JsonObject
         {
-            ["names"] = new JsonArray([.. found.Take(MaxNames).Select(static name => JsonValue.Create(name))]),
+            ["names"] = DashboardJson.Texts(found.Take(MaxNames)),
             ["next"] = found.Length > MaxNames ? found[MaxNames - 1] : hasMore ? names[^1] : null,
             ["total"] = stat.NumChildren,
+            ["pzxid"] = DashboardJson.Hex(stat.Pzxid),
             ["error"] = null,
         };
     }

@@ -14,10 +14,12 @@ namespace Orleans.Coord.Diagnostics;
 /// </summary>
 internal sealed class DashboardEndpoints(DashboardHost host)
 {
-    private const int MaxEphemerals = 5000;
+    private const string TooLarge = "The data are too large for a znode (Coord:MaxFrameBytes).";
 
-    // The answer names a path once for each waiter behind it, and JSON may need six bytes for a character.
-    private const int MaxPathCharacters = 512;
+    private readonly Surveys _surveys = new();
+
+    /// <summary>What the reader has typed into a view's filter.</summary>
+    public static ListFilter FilterOf(HttpContext context) => new(context.Request.Query["filter"].ToString());
 
     /// <summary>Adds the page's files.</summary>
     public IEndpointConventionBuilder MapPage(IEndpointRouteBuilder routes) =>
@@ -29,8 +31,11 @@ internal sealed class DashboardEndpoints(DashboardHost host)
         RouteGroupBuilder api = routes.MapGroup("api");
         (string, Func<HttpContext, Task<JsonObject>>)[] reads =
         [
-            ("znode", ReadZnodeAsync), ("children", ListChildrenAsync), ("locks", ReadLocksAsync),
-            ("jobs", ReadJobsAsync), .. host.Reports,
+            ("pulse", ReadPulseAsync), ("znode", ReadZnodeAsync), ("children", ListChildrenAsync),
+            ("locks", context => Locks(context).ComposeAsync(FilterOf(context))),
+            ("jobs", context => Jobs(context).ComposeAsync(FilterOf(context))),
+            ("singletons", context => Singletons(context).ComposeAsync(FilterOf(context))),
+            ("troubles", FindTroublesAsync), .. host.Reports,
         ];
         foreach ((string name, Func<HttpContext, Task<JsonObject>> read) in reads)
         {
@@ -46,9 +51,13 @@ internal sealed class DashboardEndpoints(DashboardHost host)
 
     /// <summary>The endpoint of something that changes the tree or the servers.</summary>
     public RequestDelegate Change(Func<HttpContext, Task<JsonObject>> change) => Guard(async context =>
-        await DashboardFiles.WriteAsync(context, host.IsReadOnly
+    {
+        JsonObject answer = host.IsReadOnly
             ? Failure(context, StatusCodes.Status403Forbidden, "This dashboard is read-only.")
-            : await ExplainAsync(context, change)));
+            : await ExplainAsync(context, change);
+        _surveys.Clear();
+        await DashboardFiles.WriteAsync(context, answer);
+    });
 
     private static JsonObject Failure(HttpContext context, int status, string error)
     {
@@ -56,11 +65,21 @@ internal sealed class DashboardEndpoints(DashboardHost host)
         return new JsonObject { ["error"] = error };
     }
 
-    private static string PathOf(HttpContext context, string otherwise = "")
+    private static string PathOf(HttpContext context)
     {
-        string path = context.Request.Query["path"].ToString() is { Length: > 0 } given ? given : otherwise;
-        return ZnodePath.IsValid(Encoding.UTF8.GetBytes(path)) ? path : throw new FormatException(
-            "This is not a valid path: it must begin with a slash, and must not end with one");
+        string path = context.Request.Query["path"].ToString();
+        if (ZnodePath.IsValid(Encoding.UTF8.GetBytes(path)))
+        {
+            return path;
+        }
+
+        string? fault = path.StartsWith('/') && !path.EndsWith('/')
+            ? path[1..].Split('/').Select(ZnodeName.FaultOf).FirstOrDefault(static one => one is not null)
+            : null;
+        // The fault's second sentence is advice for programmers.
+        throw new FormatException("This is not a valid path. "
+            + (fault?[..(fault.LastIndexOf(". ", StringComparison.Ordinal) + 1)]
+                ?? "It must begin with a slash, and must not end with one."));
     }
 
     private RequestDelegate Guard(RequestDelegate answer, bool isFile = false) => async context =>
@@ -117,67 +136,61 @@ internal sealed class DashboardEndpoints(DashboardHost host)
         }
     }
 
+    // A list follows its znode every few seconds. It names the pzxid that it shows, which spares the server a search.
     private async Task<JsonObject> ListChildrenAsync(HttpContext context)
     {
-        var search = new ChildSearch(context.Request.Query["filter"].ToString());
-        ZnodeChildrenPage page = await host.TreeOf(context)
-            .ListAsync(PathOf(context), context.Request.Query["after"].ToString(), search.Limit);
+        (TreeAccess tree, string path) = (host.TreeOf(context), PathOf(context));
+        IQueryCollection query = context.Request.Query;
+        if (query["unless"].ToString() is { Length: > 0 } shown && await tree.ExistsAsync(path) is { } stat
+            && DashboardJson.Hex(stat.Pzxid) == shown)
+        {
+            return new JsonObject { ["same"] = true, ["error"] = null };
+        }
+
+        var search = new ChildSearch(query["filter"].ToString());
+        ZnodeChildrenPage page = await tree.ListAsync(path, query["after"].ToString(), search.Limit);
         return search.Answer(page.Names, page.Stat, page.HasMore);
     }
 
-    private async Task<JsonObject> ReadLocksAsync(HttpContext context)
+    private async Task<JsonObject> ReadPulseAsync(HttpContext context) => new()
     {
-        TreeAccess tree = host.TreeOf(context);
-        (IReadOnlyList<string> paths, bool isCutShort) = await tree.FindEphemeralsAsync(PathOf(context, "/"));
-        string[] chosen = [.. paths.Where(static path => path.Length <= MaxPathCharacters).Take(MaxEphemerals)];
-        return DashboardJson.Locks(
-            await new LockFinder(tree).ReadAsync(chosen), paths.Count - chosen.Length, isCutShort);
-    }
+        ["error"] = await host.WhyOldAsync(context),
+        ["now"] = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+    };
 
-    private async Task<JsonObject> ReadJobsAsync(HttpContext context)
+    private async Task<JsonObject> FindTroublesAsync(HttpContext context)
     {
-        TreeAccess tree = host.TreeOf(context);
-        // An application with a root of its own has its jobs elsewhere.
-        IReadOnlyList<string> ephemerals = host.IsApplication ? [] : (await tree.FindEphemeralsAsync("/")).Paths;
-        (JsonArray jobs, JsonArray unread) = ([], []);
-        foreach (string folder in JobBoard.FoldersOf(ephemerals).Append(JobState.Parent).Distinct().Order())
+        IEnumerable<Trouble>[] found = await Task.WhenAll(
+            Locks(context).FindTroublesAsync(), Jobs(context).FindTroublesAsync(),
+            Singletons(context).FindTroublesAsync());
+        return new JsonObject
         {
-            try
-            {
-                foreach (JobReport report in await new JobBoard(tree).ListAsync(folder))
-                {
-                    if (report.Job is { } job)
-                    {
-                        jobs.Add(JobBoard.ToJson(report.Path, job));
-                    }
-                    else
-                    {
-                        unread.Add(report.Error);
-                    }
-                }
-            }
-            catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
-            {
-                unread.Add($"You may not read the jobs in {folder}.");
-            }
-        }
-
-        return new JsonObject { ["jobs"] = jobs, ["unread"] = unread, ["error"] = null };
+            ["troubles"] = new JsonArray([.. found.SelectMany(static some => some).Select(static one => one.ToJson())]),
+            ["error"] = null,
+        };
     }
+
+    private LockList Locks(HttpContext context) => new(_surveys, () => host.TreeOf(context));
+
+    private JobList Jobs(HttpContext context) => new(_surveys, () => host.TreeOf(context), host.IsApplication);
+
+    private SingletonList Singletons(HttpContext context) =>
+        new(_surveys, () => host.TreeOf(context), host.IsApplication);
 
     private async Task<JsonObject> OrderAsync(HttpContext context)
     {
         if (!Enum.TryParse(context.Request.Query["action"], true, out JobAction action) || !Enum.IsDefined(action))
         {
-            return Failure(context, StatusCodes.Status400BadRequest, "The action must be pause, resume or run.");
+            return Failure(
+                context, StatusCodes.Status400BadRequest, "The action must be pause, resume, run or withdraw.");
         }
 
         string path = PathOf(context);
         return await WriteAsync(path, async () =>
         {
-            (bool? isDone, string text) =
-                await new JobBoard(host.TreeOf(context)).OrderAsync(path, action, host.NameOf(context));
-            return new JsonObject { ["done"] = isDone == true, ["text"] = text, ["error"] = null };
+            (bool isDone, string text) = await new JobBoard(host.TreeOf(context))
+                .OrderAsync(path, action, host.NameOf(context), context.Request.Query["seen"]);
+            return new JsonObject { ["done"] = isDone, ["text"] = text, ["error"] = null };
         });
     }
 
@@ -185,8 +198,7 @@ internal sealed class DashboardEndpoints(DashboardHost host)
     {
         if (context.Request.ContentLength > host.MaxChangeBytes)
         {
-            return Failure(
-                context, StatusCodes.Status413PayloadTooLarge, "The data are too large (Coord:MaxFrameBytes)");
+            return Failure(context, StatusCodes.Status413PayloadTooLarge, TooLarge);
         }
 
         // Parsed JSON takes many times its own size.
@@ -196,10 +208,23 @@ internal sealed class DashboardEndpoints(DashboardHost host)
         }
 
         (TreeAccess tree, string path) = (host.TreeOf(context), PathOf(context));
-        return await ZnodeChange.TryReadAsync(path, context.Request.Body, context.RequestAborted) is { } change
-            ? await WriteAsync(
-                path, async () => DashboardJson.Changed(await tree.ChangeAsync(change), CoordErrorCode.Ok))
-            : Failure(context, StatusCodes.Status400BadRequest, "The request cannot be read");
+        if (await ZnodeChange.TryReadAsync(path, context.Request.Body, context.RequestAborted) is not { } change)
+        {
+            return Failure(context, StatusCodes.Status400BadRequest, "The request cannot be read");
+        }
+
+        return await WriteAsync(path, async () =>
+        {
+            try
+            {
+                return DashboardJson.Changed(await tree.ChangeAsync(change), CoordErrorCode.Ok);
+            }
+            catch (CoordException e)
+                when (e.Code == CoordErrorCode.BadArguments && change.Data.Length > DashboardJson.MaxDataBytes)
+            {
+                return DashboardJson.Changed(path, e.Code, TooLarge);
+            }
+        });
     }
 
     private async Task<JsonObject> WriteAsync(string path, Func<Task<JsonObject>> write)

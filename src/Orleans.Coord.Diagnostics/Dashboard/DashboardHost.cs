@@ -9,6 +9,9 @@ namespace Orleans.Coord.Diagnostics;
 /// </summary>
 internal abstract class DashboardHost
 {
+    // Shorter than the page waits, so that the page can show this reason.
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
+
     /// <summary>Whether it is an application, which has a login of its own and no reports of the servers.</summary>
     public virtual bool IsApplication => false;
 
@@ -35,6 +38,28 @@ internal abstract class DashboardHost
     /// <summary>Composes and sends the answer to a read.</summary>
     public virtual async Task SendAsync(HttpContext context, string name, Func<Task<JsonObject>> compose) =>
         await DashboardFiles.WriteAsync(context, await compose());
+
+    /// <summary>Why the tree may be old; null if it is current. A server without a quorum may answer reads.</summary>
+    public virtual async Task<string?> WhyOldAsync(HttpContext context)
+    {
+        Task<bool> answered = SyncAsync();
+        return await Task.WhenAny(answered, Task.Delay(_patience)) == answered && await answered ? null
+            : "The coordination servers do not answer. They may lack a quorum, or the store that has their log may be "
+                + "down.";
+
+        async Task<bool> SyncAsync()
+        {
+            try
+            {
+                await TreeOf(context).SyncAsync();
+                return true;
+            }
+            catch (Exception e) when (e is OperationCanceledException || DescribeOutage(e) is not null)
+            {
+                return false;
+            }
+        }
+    }
 
     /// <summary>The problem that explains a write which was refused without a reason; null if none does.</summary>
     public virtual Task<string?> WhyRefusedAsync() => Task.FromResult<string?>(null);

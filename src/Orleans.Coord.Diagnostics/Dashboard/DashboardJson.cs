@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 
 namespace Orleans.Coord.Diagnostics;
 
-/// <summary>The form in which the dashboard's page gets znodes, sessions and locks.</summary>
+/// <summary>The form in which the dashboard's page gets znodes, and the outcomes of changes.</summary>
 internal static class DashboardJson
 {
     /// <summary>Why there is nothing to show while there is no leader.</summary>
@@ -11,11 +11,6 @@ internal static class DashboardJson
 
     /// <summary>The most bytes of a znode's data that are sent.</summary>
     public const int MaxDataBytes = 64 * 1024;
-
-    /// <summary>The most sessions that are sent. The page says if there are more.</summary>
-    public const int MaxSessions = 1000;
-
-    private const int MaxPaths = 100;
 
     /// <summary>
     /// An id or a zxid in hexadecimal. It is a text, because a browser's numbers are not exact enough.
@@ -82,43 +77,9 @@ internal static class DashboardJson
     public static string Origin(string address) =>
         address.StartsWith("255.255.255.255:", StringComparison.Ordinal) ? "inside a silo" : address;
 
-    /// <summary>A session.</summary>
-    /// <param name="id">Its id.</param>
-    /// <param name="client">Its client's address; null if its connection is not known here.</param>
-    /// <param name="sinceMs">When that client connected, milliseconds since 1970.</param>
-    /// <param name="timeoutMs">Its time-out, milliseconds.</param>
-    /// <param name="requests">How many requests came over that connection.</param>
-    /// <param name="ephemerals">Its ephemeral znodes.</param>
-    /// <param name="watches">The paths that it watches there.</param>
-    public static JsonObject Session(
-        long id, string? client, long? sinceMs, long? timeoutMs, long? requests, IReadOnlyCollection<string> ephemerals,
-        IReadOnlyCollection<string> watches) => new()
-        {
-            ["id"] = Hex(id),
-            ["client"] = client,
-            ["since"] = sinceMs,
-            ["timeout_ms"] = timeoutMs,
-            ["requests"] = requests,
-            ["ephemerals"] = Paths(ephemerals),
-            ["ephemeral_count"] = ephemerals.Count,
-            ["watches"] = Paths(watches),
-            ["watch_count"] = watches.Count,
-        };
-
-    /// <summary>Locks, how many ephemeral znodes were left out, and whether the search for them ended early.</summary>
-    public static JsonObject Locks(IEnumerable<LockReport> locks, int leftOut, bool isCutShort) => new()
-    {
-        ["locks"] = new JsonArray([.. locks.Select(static one => (JsonNode)new JsonObject
-        {
-            ["path"] = one.Path,
-            ["kind"] = one.Kind,
-            ["holders"] = new JsonArray([.. one.Holders.Select(person => (JsonNode)Person(one, person))]),
-            ["waiters"] = new JsonArray([.. one.Waiters.Select(person => (JsonNode)Person(one, person))]),
-        })]),
-        ["left_out"] = leftOut,
-        ["incomplete"] = isCutShort,
-        ["error"] = null,
-    };
+    /// <summary>An array of texts.</summary>
+    public static JsonArray Texts(IEnumerable<string> texts) =>
+        new([.. texts.Select(static text => JsonValue.Create(text))]);
 
     /// <summary>The outcome of a change.</summary>
     /// <param name="path">The znode's path, which the server completes for a sequential one.</param>
@@ -161,21 +122,6 @@ internal static class DashboardJson
         CoordErrorCode.NoNode => "There is no such znode.",
         CoordErrorCode.NoAuth => "You have no permission to read it. Log in as a user in its access control list.",
         _ => Explain(code),
-    };
-
-    private static JsonArray Paths(IEnumerable<string> paths) => new(
-        [.. paths.Order(StringComparer.Ordinal).Take(MaxPaths).Select(static path => JsonValue.Create(path))]);
-
-    private static JsonObject Person(LockReport report, LockPerson person) => new()
-    {
-        ["who"] = person.Who,
-        ["path"] = person.Path,
-        ["session"] = Hex(person.Session),
-        ["since"] = person.SinceMs,
-        ["token"] = person.FencingToken.ToString(CultureInfo.InvariantCulture),
-        ["reader"] = person.IsReader,
-        ["behind"] = person.Behind,
-        ["notices"] = LockFinder.WouldNotice(report, person),
     };
 
     private static JsonObject StatOf(Stat stat) => new()

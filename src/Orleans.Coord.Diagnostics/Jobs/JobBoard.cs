@@ -32,16 +32,6 @@ internal sealed class JobBoard(TreeAccess tree)
     /// <exception cref="ArgumentException">The key is not valid.</exception>
     public static string PathOf(string jobPath, string key) => JobState.PathOf(jobPath, key);
 
-    /// <summary>The parents of all jobs that have a host, which the hosts' ephemeral znodes give away.</summary>
-    public static IEnumerable<string> FoldersOf(IEnumerable<string> ephemerals) => ephemerals
-        .Select(Znodes.Parent).Select(static parent => Znodes.Name(parent) switch
-        {
-            JobState.Hosts => Znodes.Parent(parent),
-            JobState.Runners => Znodes.Parent(Znodes.Parent(parent)),
-            _ => "",
-        })
-        .Where(static folder => folder.EndsWith(JobState.Parent, StringComparison.Ordinal));
-
     /// <summary>A job for programs and for the page.</summary>
     public static JsonObject ToJson(string path, CoordJobStatus job) => new()
     {

@@ -151,7 +151,10 @@ internal sealed class LockClassifier(
             (previous, lastWriter) = (person.Path, name.IsShared ? lastWriter : person.Path);
         }
 
-        return new(parent, isShared ? "read-write lock" : "lock or election", holders, waiters);
+        bool isElection = line.Exists(
+            static one => Znodes.Name(one.Person.Path).Contains(ContenderName.ElectionNote, StringComparison.Ordinal));
+        return new(
+            parent, isShared ? "read-write lock" : isElection ? "election" : "lock or election", holders, waiters);
     }
 
     /// <summary>Curator's LeaderLatch: the first in line leads.</summary>

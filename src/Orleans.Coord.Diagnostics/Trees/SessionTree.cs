@@ -11,7 +11,16 @@ internal abstract class SessionTree(int maxZnodes) : TreeAccess
     public const int ZnodesOfPage = 10_000;
 
     private const int Batch = 100;
+
+    // A request for one znode costs a server as much as reading several in a batch.
+    private const int ReadsOfRequest = 3;
     private const string Reserved = "/zookeeper";
+
+    public override Task SyncAsync() => AskAsync(static async (client, limit) =>
+    {
+        await client.SyncAsync("/", limit);
+        return true;
+    });
 
     public override Task<Stat?> ExistsAsync(string path) =>
         AskAsync((client, limit) => client.ExistsAsync(path, limit));
@@ -27,7 +36,8 @@ internal abstract class SessionTree(int maxZnodes) : TreeAccess
 
     // No request lists other sessions' ephemeral znodes, so this walks the tree. Small folders come first, so that one
     // with a million grain states hides no lock.
-    public override async Task<(IReadOnlyList<string> Paths, bool IsCutShort)> FindEphemeralsAsync(string root)
+    public override async Task<(IReadOnlyList<string> Paths, bool IsCutShort)> FindEphemeralsAsync(
+        string root, Func<string, bool>? skips = null)
     {
         List<string> found = [];
         var coming = new PriorityQueue<(string Path, string After), int>([((root, ""), 0)]);
@@ -36,6 +46,7 @@ internal abstract class SessionTree(int maxZnodes) : TreeAccess
             (string Path, string After)[] round =
                 [.. Enumerable.Range(0, Math.Min(Batch, coming.Count)).Select(_ => coming.Dequeue())];
             read += round.Length;
+            Cost += ReadsOfRequest * round.Length;
             foreach ((string path, ZnodeChildrenPage? page) in await Task.WhenAll(round.Select(VisitAsync)))
             {
                 if (page is null)
@@ -49,7 +60,9 @@ internal abstract class SessionTree(int maxZnodes) : TreeAccess
                 }
 
                 coming.EnqueueRange(
-                    page.Names.Select(name => (Znodes.Join(path, name), "")).Where(child => child.Item1 != Reserved),
+                    page.Names.Select(name => Znodes.Join(path, name))
+                        .Where(child => child != Reserved && skips?.Invoke(child) != true)
+                        .Select(static child => (child, "")),
                     page.Stat.NumChildren);
                 if (page.HasMore)
                 {
@@ -61,9 +74,15 @@ internal abstract class SessionTree(int maxZnodes) : TreeAccess
         return (found, coming.Count > 0);
     }
 
+    protected override Task<IReadOnlyList<ReadResult>> ReadBatchAsync(string[] paths, bool listsChildren) =>
+        AskAsync((client, limit) => paths
+            .Aggregate(client.CreateMultiRead(), (all, path) => listsChildren ? all.GetChildren(path) : all.Get(path))
+            .ExecuteAsync(limit));
+
     protected override Task<string> ApplyAsync(ZnodeChange change) => AskAsync(async (client, limit) =>
     {
         client = Znodes.Parent(change.Path).EndsWith(JobState.Parent, StringComparison.Ordinal)
+            || (change.Action == ZnodeAction.Set && JobState.IsKeyPath(change.Path))
             ? CoordJobs.WithReserve(client, change.Path)
             : client;
         switch (change.Action)

@@ -6,6 +6,21 @@ namespace Orleans.Coord.Diagnostics;
 /// </summary>
 internal abstract class TreeAccess
 {
+    // One request or one turn of a replica reads so many znodes.
+    private const int Batch = 250;
+
+    // Listing the path of an ephemeral znode costs a server far less than a read does.
+    private const int PathsOfRead = 10;
+
+    /// <summary>Whose permissions apply, if callers differ in them.</summary>
+    public virtual object? Caller => null;
+
+    /// <summary>About how many znodes the searches and batches of this instance have read.</summary>
+    public int Cost { get; set; }
+
+    /// <summary>Waits until the server has proved that its tree is current.</summary>
+    public virtual Task SyncAsync() => Task.CompletedTask;
+
     /// <summary>Reads a znode's stat; null if there is no such znode.</summary>
     public abstract Task<Stat?> ExistsAsync(string path);
 
@@ -19,7 +34,23 @@ internal abstract class TreeAccess
     public abstract Task<ZnodeChildrenPage> ListAsync(string path, string after, int limit);
 
     /// <summary>The ephemeral znodes at and below a root, and whether some were not found for lack of time.</summary>
-    public abstract Task<(IReadOnlyList<string> Paths, bool IsCutShort)> FindEphemeralsAsync(string root);
+    /// <param name="root">Where to search.</param>
+    /// <param name="skips">Says which paths to leave out. It must hold for all below such a path too.</param>
+    public abstract Task<(IReadOnlyList<string> Paths, bool IsCutShort)> FindEphemeralsAsync(
+        string root, Func<string, bool>? skips = null);
+
+    /// <summary>Reads the data or the children of many znodes, in few requests. The results are in order.</summary>
+    public async IAsyncEnumerable<ReadResult> ReadManyAsync(IEnumerable<string> paths, bool listsChildren = false)
+    {
+        foreach (string[] some in paths.Chunk(Batch))
+        {
+            Cost += some.Length;
+            foreach (ReadResult result in await ReadBatchAsync(some, listsChildren))
+            {
+                yield return result;
+            }
+        }
+    }
 
     /// <summary>Makes a change. Returns the path, which the server completes for a sequential znode.</summary>
     public async Task<string> ChangeAsync(ZnodeChange change)
@@ -32,6 +63,16 @@ internal abstract class TreeAccess
 
         return await ApplyAsync(change);
     }
+
+    /// <summary>The result of <see cref="FindEphemeralsAsync"/>, from a server's list of all ephemerals.</summary>
+    protected List<string> Among(IReadOnlyCollection<string> listed, string root, Func<string, bool>? skips)
+    {
+        Cost += listed.Count / PathsOfRead;
+        return [.. listed.Where(path => Znodes.IsWithin(path, root) && skips?.Invoke(path) != true)];
+    }
+
+    /// <summary>Reads some znodes in one request.</summary>
+    protected abstract Task<IReadOnlyList<ReadResult>> ReadBatchAsync(string[] paths, bool listsChildren);
 
     /// <summary>Sends a change.</summary>
     protected abstract Task<string> ApplyAsync(ZnodeChange change);

@@ -8,5 +8,6 @@ internal static class PageOrigin
     /// <param name="origin">The header <c>Origin</c>; empty if there is none.</param>
     /// <param name="site">The header <c>Sec-Fetch-Site</c>; empty if there is none.</param>
     public static bool IsOwn(string self, string origin, string site) =>
-        (origin.Length == 0 || origin == self) && site is "" or "same-origin" or "none";
+        // No page can set Sec-Fetch-Site. It also holds behind a proxy, which changes the scheme or the host.
+        site == "same-origin" || ((origin.Length == 0 || origin == self) && site is "" or "none");
 }

@@ -111,8 +111,9 @@ public sealed record MemberReport(
 /// <param name="TimeoutMs">Its negotiated time-out, in milliseconds.</param>
 /// <param name="ExpiresAt">When it expires if nothing more is heard from it; null if only the leader knows.</param>
 /// <param name="Ephemerals">The paths of its ephemeral znodes.</param>
+/// <param name="Client">The address of its client, if that is connected to this member.</param>
 public sealed record SessionReport(
-    long Id, int TimeoutMs, DateTimeOffset? ExpiresAt, IReadOnlyList<string> Ephemerals);
+    long Id, int TimeoutMs, DateTimeOffset? ExpiresAt, IReadOnlyList<string> Ephemerals, string? Client = null);
 
 /// <summary>A session that watches a path.</summary>
 /// <param name="Path">The path.</param>

@@ -45,7 +45,7 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
                 if (found.IsWhole || isFull)
                 {
                     next++;
-                    reports.Add(new SessionReport(found.Id, found.TimeoutMs, found.ExpiresAt, Sorted(paths)));
+                    reports.Add(new(found.Id, found.TimeoutMs, found.ExpiresAt, Sorted(paths), found.Client));
                     paths.Clear();
                 }
 
@@ -132,6 +132,7 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
             all.Add(new Found(
                 id, session?.TimeoutMs ?? 0,
                 replica.Leases.Remaining(id, replica.Now.MonotonicMs) is { } ms ? now.AddMilliseconds(ms) : null,
+                replica.FindClient(id)?.Connection.RemoteEndPoint.ToString(),
                 paths, IsWhole: listed + paths.Count >= replica.Machine.EphemeralCountOf(id)));
             left -= ItemBytes
                 + paths.Sum(static path => Math.Max(ItemBytes + path.Length, CoordStateMachine.CostOfPath(path)));
@@ -148,5 +149,5 @@ internal sealed class ReplicaListings(ReplicaPump pump, MemoryScale memory)
     }
 
     private sealed record Found(
-        long Id, int TimeoutMs, DateTimeOffset? ExpiresAt, List<byte[]> Paths, bool IsWhole);
+        long Id, int TimeoutMs, DateTimeOffset? ExpiresAt, string? Client, List<byte[]> Paths, bool IsWhole);
 }

@@ -59,7 +59,10 @@ internal static class DashboardOverview
         {
             ["name"] = id,
             ["own"] = isOwn,
-            ["role"] = member.Id == server.LeaderId ? "leader" : member.IsObserver ? "observer" : "follower",
+            ["role"] = member.Id == server.LeaderId ? "leader"
+                : member.IsObserver ? "observer"
+                : server.LeaderId > 0 && Of("coord_member_linked") != 0 ? "follower"
+                : "voter",
             ["address"] = $"{member.Host}:{member.PeerPort}",
             ["clients"] = member.ClientAddress,
             ["well"] = isWell,

@@ -7,8 +7,8 @@ namespace Orleans.Coord.Runtime.Dashboard;
 /// <summary>The sessions: where their clients are, what they own and what they watch.</summary>
 internal static class DashboardSessions
 {
-    /// <summary>The answer to the page. It has the session with the wanted id, however many there are.</summary>
-    public static JsonObject Compose(ServerStatistics? server, ConnectionTable connections, string wanted)
+    /// <summary>The answer to the page.</summary>
+    public static JsonObject Compose(ServerStatistics? server, ConnectionTable connections, ListFilter filter)
     {
         if (server is null)
         {
@@ -25,26 +25,17 @@ internal static class DashboardSessions
 
         HashSet<long> local = [.. (server.LocalSessions ?? []).Select(static session => session.Id)];
         SessionReport[] all = [.. server.LocalSessions ?? [], .. server.Sessions];
-        JsonObject Describe(SessionReport session)
-        {
-            ClientConnection? client = clients.GetValueOrDefault(session.Id);
-            JsonObject answer = DashboardJson.Session(
-                session.Id, client is null ? null : DashboardJson.Origin(client.RemoteEndPoint.ToString()),
-                client?.Statistics.Established.ToUnixTimeMilliseconds(), session.TimeoutMs, client?.Statistics.Received,
-                session.Ephemerals, [.. watches[session.Id]]);
-            answer["local"] = local.Contains(session.Id);
-            return answer;
-        }
+        return SessionList.Compose([.. all.Select(Describe)], server.IsCutShort, filter);
 
-        return new JsonObject
+        ListedSession Describe(SessionReport session)
         {
-            ["total"] = all.Length,
-            ["incomplete"] = server.IsCutShort,
-            ["sessions"] = new JsonArray([.. all
-                .OrderByDescending(session => DashboardJson.Hex(session.Id) == wanted)
-                .ThenByDescending(session => clients.ContainsKey(session.Id)).ThenBy(static session => session.Id)
-                .Take(DashboardJson.MaxSessions).Select(session => (JsonNode)Describe(session))]),
-            ["error"] = null,
-        };
+            // A session that did not come through the gateway is still known to the replica.
+            ClientConnection? client = clients.GetValueOrDefault(session.Id);
+            string? address = client?.RemoteEndPoint.ToString() ?? session.Client;
+            return new(
+                session.Id, address is null ? null : DashboardJson.Origin(address),
+                client?.Statistics.Established.ToUnixTimeMilliseconds(), session.TimeoutMs, session.Ephemerals,
+                [.. watches[session.Id]], client?.Statistics.Received, local.Contains(session.Id));
+        }
     }
 }

@@ -10,6 +10,8 @@ internal sealed class ReplicaTree(
     ITreeReader reader, TreeWriter writer, IServerReport? report, TreeCaller caller, CancellationToken aborted)
     : TreeAccess
 {
+    public override object Caller => caller;
+
     public override async Task<Stat?> ExistsAsync(string path) =>
         await ReadAsync(OpCode.Exists, path) is { } body ? new JuteReader(body.Span).ReadStat() : null;
 
@@ -37,12 +39,29 @@ internal sealed class ReplicaTree(
         return new(reply.ReadTexts(), reply.ReadStat(), reply.ReadBool());
     }
 
-    public override async Task<(IReadOnlyList<string> Paths, bool IsCutShort)> FindEphemeralsAsync(string root)
+    public override async Task<(IReadOnlyList<string> Paths, bool IsCutShort)> FindEphemeralsAsync(
+        string root, Func<string, bool>? skips = null)
     {
         ServerStatistics server = await report.TryReadAsync(ReportParts.Sessions) ?? throw NotServed();
         // The list takes several turns. A znode that is created again meanwhile may appear twice.
         IEnumerable<string> paths = server.Sessions.SelectMany(static session => session.Ephemerals).Distinct();
-        return ([.. paths.Where(path => Znodes.IsWithin(path, root))], server.IsCutShort);
+        return (Among([.. paths], root, skips), server.IsCutShort);
+    }
+
+    protected override async Task<IReadOnlyList<ReadResult>> ReadBatchAsync(string[] paths, bool listsChildren)
+    {
+        OpCode operation = listsChildren ? OpCode.GetChildren : OpCode.GetData;
+        IReadOnlyList<TreeReply> replies =
+            await reader.ReadAsync(caller, [.. paths.Select(path => (operation, path))], aborted) ?? throw NotServed();
+        return [.. paths.Zip(replies, ResultOf)];
+
+        ReadResult ResultOf(string path, TreeReply reply)
+        {
+            var body = new JuteReader(reply.Body.Span);
+            return reply.Code != CoordErrorCode.Ok ? new FailedRead(path, reply.Code)
+                : listsChildren ? new ChildrenResult(path, body.ReadTexts())
+                : new DataResult(path, new(body.ReadBuffer().ToArray(), body.ReadStat()));
+        }
     }
 
     protected override async Task<string> ApplyAsync(ZnodeChange change)

@@ -30,7 +30,7 @@ internal sealed class SiloDashboard(ReportSource source, AdminAnswers answers, I
         ("elections", async _ => Elections(await source.Replica.TryReadAlwaysAsync(ReportParts.Elections))),
         ("sessions", async context => DashboardSessions.Compose(
             await source.Replica.TryReadAsync(ReportParts.Sessions | ReportParts.Watches), source.Connections,
-            context.Request.Query["id"].ToString())),
+            DashboardEndpoints.FilterOf(context))),
         ("grid", context => ReadGridAsync(TreeOf(context))),
     ];
 
@@ -57,14 +57,17 @@ internal sealed class SiloDashboard(ReportSource source, AdminAnswers answers, I
 
     public override ValueTask<(int Status, string Reason)?> RefuseAsync(HttpContext context, bool isFile) => new(
         CallerOf(context) is null
-            ? (StatusCodes.Status400BadRequest, $"The header {IdentityHeader} cannot be read")
+            ? (StatusCodes.Status400BadRequest, $"The header {IdentityHeader} cannot be read as user:password")
             : null);
 
-    // The first two are short, and must not wait behind lists.
+    // These are short, or share their surveys, and must not wait behind lists.
     public override Task SendAsync(HttpContext context, string name, Func<Task<JsonObject>> compose) =>
-        name is "overview" or "elections"
+        name is "overview" or "elections" or "pulse" or "troubles"
             ? base.SendAsync(context, name, compose)
             : answers.SendListAsync(context, name, compose);
+
+    public override async Task<string?> WhyOldAsync(HttpContext context) => (await SiloReading.TakeAsync(source))
+        .Report.Problems.FirstOrDefault(static one => one.Check is "serving" or "database")?.Text;
 
     public override async Task<string?> WhyRefusedAsync() =>
         Health.WhyRefused((await SiloReading.TakeAsync(source)).Report.Problems);
@@ -142,6 +145,7 @@ internal sealed class SiloDashboard(ReportSource source, AdminAnswers answers, I
 
         byte[] credentials = new byte[words[^1].Length];
         return words is ["digest", var text] && Convert.TryFromBase64String(text, credentials, out int length)
+            && credentials.AsSpan(0, length).IndexOf((byte)':') > 0
             ? new(address, "digest", Encoding.UTF8.GetString(credentials, 0, length))
             : null;
     }

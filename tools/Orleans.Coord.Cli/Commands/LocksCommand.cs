@@ -178,7 +178,7 @@ internal sealed partial class LocksCommand : CliCommand
         {
             "group" => "member",
             "double barrier" => "inside",
-            "election (Curator)" => "leads",
+            "election" or "election (Curator)" => "leads",
             _ => person.IsReader ? "reads" : "holds",
         };
         return new(word, paint.Good);

@@ -26,7 +26,7 @@ internal sealed class EnsembleDashboard(CommandContext command, AdminLink? admin
             await StatusReader.ReadAsync(command.Link.Settings, context.RequestAborted))),
         ("elections", context => ElectionsAsync(context.RequestAborted)),
         ("grid", context => GridAsync(context.RequestAborted)),
-        ("sessions", context => SessionsAsync(context.Request.Query["id"].ToString(), context.RequestAborted)),
+        ("sessions", context => SessionsAsync(DashboardEndpoints.FilterOf(context), context.RequestAborted)),
     ];
 
     /// <summary>Adds the routes, at the same addresses as a silo's admin port.</summary>
@@ -89,20 +89,15 @@ internal sealed class EnsembleDashboard(CommandContext command, AdminLink? admin
         return answer;
     }
 
-    private async Task<JsonObject> SessionsAsync(string wanted, CancellationToken cancellation)
+    private async Task<JsonObject> SessionsAsync(ListFilter filter, CancellationToken cancellation)
     {
         (List<SessionReport> found, bool isCutShort) =
             await SessionReader.ReadAsync(command.Link.Settings, cancellation);
-        return new JsonObject
-        {
-            ["total"] = found.Count,
-            ["incomplete"] = isCutShort,
-            ["sessions"] = new JsonArray([.. found.OrderByDescending(one => DashboardJson.Hex(one.Id) == wanted)
-                .Take(DashboardJson.MaxSessions).Select(static one => (JsonNode)DashboardJson.Session(
-                    one.Id, one.From is null ? null : $"{one.From}, at {one.Server}", one.SinceMs, one.TimeoutMs, null,
-                    one.Ephemerals, one.Watches ?? []))]),
-            ["error"] = null,
-        };
+        return SessionList.Compose(
+            found.ConvertAll(static one => new ListedSession(
+                one.Id, one.From is null ? null : $"{one.From}, at {one.Server}", one.SinceMs, one.TimeoutMs,
+                one.Ephemerals, one.Watches ?? [])),
+            isCutShort, filter);
     }
 
     private async Task<JsonObject> EndSessionAsync(HttpContext context)

@@ -8,10 +8,11 @@ internal sealed class LinkTree(Link link, int maxZnodes, CancellationToken cance
     {
     }
 
-    public override async Task<(IReadOnlyList<string> Paths, bool IsCutShort)> FindEphemeralsAsync(string root) =>
+    public override async Task<(IReadOnlyList<string> Paths, bool IsCutShort)> FindEphemeralsAsync(
+        string root, Func<string, bool>? skips = null) =>
         await EphemeralPaths.TryReadAsync(link.Settings, root, cancellation) is { } listed
-            ? (listed, false)
-            : await base.FindEphemeralsAsync(root);
+            ? (Among(listed, root, skips), false)
+            : await base.FindEphemeralsAsync(root, skips);
 
     protected override Task<T> AskAsync<T>(Func<CoordClient, CancellationToken, Task<T>> ask) =>
         link.AskAsync(ask, cancellation);

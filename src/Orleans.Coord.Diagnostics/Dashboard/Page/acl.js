@@ -1,6 +1,6 @@
 // A znode's access control list, and its editor.
-import { el, problem, table } from './dom.js';
-import { change } from './api.js';
+import { el, table } from './dom.js';
+import { editorForm } from './editor.js';
 import { host } from './host.js';
 
 const PERMISSIONS = ['Read', 'Write', 'Create', 'Delete', 'Admin'];
@@ -38,10 +38,10 @@ function row(entry, remove) {
   };
 }
 
-function editor(answer, done) {
+/** The editor of the list that `answer` has. */
+export function aclEditor(answer, isCurrent, close) {
   const rows = [];
   const list = el('div', { class: 'plain entries' });
-  const wrong = el('div');
   const add = (entry) => {
     const one = row(entry, () => {
       rows.splice(rows.indexOf(one), 1);
@@ -52,46 +52,34 @@ function editor(answer, done) {
     return one;
   };
   answer.acl.forEach(add);
-  async function save(event) {
-    event.preventDefault();
-    const acl = rows.map((one) => one.read());
-    if (acl.some((entry) => entry.scheme === 'digest' && !DIGEST.test(entry.id))) {
-      wrong.replaceChildren(problem('The id of a digest is user:hash, not user:password. To add a user by the '
-        + 'password, log in as that user, and choose the scheme auth.'));
-      return;
-    }
-    const result = await change(answer.path,
-      { action: 'list', version: answer.stat.aversion, czxid: answer.stat.czxid, acl })
-      .catch((reason) => ({ error: reason.message }));
-    if (!result.error) {
-      done('Saved.');
-      return;
-    }
-    wrong.replaceChildren(problem(result.error), result.code === 'BadVersion' ? el('button', { type: 'button',
-      class: 'quiet', text: 'Show the current version', onclick: () => done('') }) : '');
-  }
-  return el('form', { class: 'fields', onsubmit: save }, list,
-    el('p', { class: 'hint', text: 'The scheme auth stands for your own login. Users with the permission Admin can '
-      + 'change this list. If nobody has it, only the super user can.' }), wrong,
-    el('div', { class: 'row buttons' },
-      el('button', { type: 'button', class: 'quiet', text: 'Add an entry',
-        onclick: () => add({ scheme: 'auth', id: '', permissions: 'All' }).element.querySelector('select').focus() }),
-      el('button', { type: 'button', class: 'quiet end', text: 'Cancel', onclick: () => done('') }),
-      el('button', { type: 'submit', text: 'Save' })));
+  return editorForm({
+    seen: { what: 'the list', path: answer.path, version: answer.stat.aversion, czxid: answer.stat.czxid },
+    fields: [list, el('p', { class: 'hint', text: 'The scheme auth stands for your own login. Users with the '
+      + 'permission Admin can change this list. If nobody has it, only the super user can.' })],
+    extra: el('button', { type: 'button', class: 'quiet', text: 'Add an entry',
+      onclick: () => add({ scheme: 'auth', id: '', permissions: 'All' }).element.querySelector('select').focus() }),
+    read() {
+      const acl = rows.map((one) => one.read());
+      if (acl.some((entry) => entry.scheme === 'digest' && !DIGEST.test(entry.id))) {
+        throw new Error('The id of a digest is user:hash, not user:password. To add a user by the password, log in as '
+          + 'that user, and choose the scheme auth.');
+      }
+      return { action: 'list', acl };
+    },
+    onConflict: () => el('button',
+      { type: 'button', class: 'quiet', text: 'Show the current version', onclick: close }),
+    isCurrent,
+    close,
+  }).form;
 }
 
-/** The card; null if the user may not see the list. `done` is called when its editor closes. */
-export function aclCard(answer, done) {
-  if (!answer.acl) return null;
+/** The card; null if the user may not see the list. */
+export function aclCard({ acl }, edit) {
   const name = 'Access control list';
-  const body = el('div', {}, table(name, ['Scheme', 'Id', 'Permissions'],
-    answer.acl.map((entry) => [entry.scheme, entry.id, entry.permissions])));
-  const edit = el('button', { type: 'button', class: 'quiet end', text: 'Edit', 'aria-label': `Edit the ${name}`,
-    onclick: () => {
-      body.replaceChildren(editor(answer, done));
-      edit.hidden = true;
-      body.querySelector('select').focus();
-    } });
-  return el('section', { class: 'card' }, el('div', { class: 'row' }, el('h3', { text: name }),
-    host.isReadOnly ? null : edit), body);
+  return acl && el('section', { class: 'card' },
+    el('div', { class: 'row' }, el('h3', { text: name }), host.isReadOnly ? null
+      : el('button', { type: 'button', class: 'quiet end', text: 'Edit', 'aria-label': `Edit the ${name}`,
+        onclick: () => edit(name) })),
+    table(name, ['Scheme', 'Id', 'Permissions'],
+      acl.map(({ scheme, id, permissions }) => ({ key: `${scheme}:${id}`, cells: [scheme, id, permissions] }))));
 }

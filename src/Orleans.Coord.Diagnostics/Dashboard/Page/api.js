@@ -1,5 +1,6 @@
 // Asks the page's server. The token lives as long as the browser's tab. An application has a login of its own.
 import { host } from './host.js';
+import { betweenClicks } from './render.js';
 
 const PATIENCE_MS = 30000;
 const TOKEN = 'coord-token';
@@ -18,9 +19,6 @@ export const login = {
   },
 };
 
-/** The silo requires a login, or the login is wrong. */
-export class LoginNeeded extends Error {}
-
 // Headers carry bytes.
 const utf8 = (text) => String.fromCharCode(...new TextEncoder().encode(text));
 
@@ -35,7 +33,7 @@ function headers() {
 }
 
 async function ask(url, options) {
-  if (!host.isApplication && !login.token) throw new LoginNeeded('');
+  if (!host.isApplication && !login.token) throw new Error('You are not logged in.');
   let response;
   let text;
   try {
@@ -46,13 +44,22 @@ async function ask(url, options) {
     const doubt = options.method ? ' Check whether the change happened before you try again.' : '';
     throw new Error(`The server does not answer. It or the network may be down.${doubt}`);
   }
-  const isRefused = response.status === 401 || response.status === 403;
-  if (isRefused && !host.isApplication) throw new LoginNeeded('The token is wrong, or the user is not the super user.');
-  const answer = response.headers.get('Content-Type')?.startsWith('application/json') ? JSON.parse(text) : {};
+  await betweenClicks();
+  const type = response.headers.get('Content-Type') ?? '';
+  const answer = type.startsWith('application/json') ? JSON.parse(text) : {};
   if (response.ok) return answer;
-  // An application redirects to its login page when a login has ended.
-  throw new Error(answer.error ?? (isRefused || response.type === 'opaqueredirect'
-    ? 'You are no longer logged in. Load the page again.' : `The server answers with status ${response.status}.`));
+  const isRefused = response.status === 401 || response.status === 403;
+  // An application redirects to its login page when a login has ended. The dashboard's own refusals give a reason.
+  const isLoggedOut = host.isApplication ? (isRefused && !answer.error) || response.type === 'opaqueredirect'
+    : response.status === 401 || (isRefused && answer.error?.startsWith('Not authorized'));
+  if (!isLoggedOut) {
+    throw new Error(answer.error
+      ?? (type.startsWith('text/plain') && text ? text.trim() : `The server answers with status ${response.status}.`));
+  }
+  const why = host.isApplication ? 'You are no longer logged in. Log in again in another tab, or load this page again.'
+    : 'The token is wrong, or the user is not the super user.';
+  dispatchEvent(new CustomEvent('loggedout', { detail: why }));
+  throw new Error(why);
 }
 
 /** Reads one of the dashboard's own endpoints. */
@@ -72,8 +79,9 @@ export const linkTo = (name) => `${SILO}${name ? `namespaces/${encodeURIComponen
 export const change = (path, wish) => ask(`api/znode?${new URLSearchParams({ path })}`,
   { method: 'POST', body: JSON.stringify(wish) });
 
-/** Pauses, resumes or runs a job. Returns whether that has changed anything, and a sentence. */
-export const order = (path, action) => ask(`api/job?${new URLSearchParams({ path, action })}`, { method: 'POST' });
+/** Gives an order to a job as the page has read it. Returns whether that has changed anything, and a sentence. */
+export const order = ({ path, seen }, action) => ask(`api/job?${new URLSearchParams({ path, action, seen })}`,
+  { method: 'POST' });
 
 /** Ends a session. Returns an error message, or null. */
 export async function endSession(id) {

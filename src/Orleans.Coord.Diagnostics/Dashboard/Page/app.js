@@ -1,21 +1,26 @@
 // Login, views and polling: every two seconds, and not while the page is hidden.
-import { el, grow, problem } from './dom.js';
-import { get, grid, linkTo, login, LoginNeeded } from './api.js';
+import { el, problem, setClock } from './dom.js';
+import { get, grid, linkTo, login } from './api.js';
 import { host } from './host.js';
 import { ask } from './dialog.js';
+import { leave, review } from './orders.js';
+import { render } from './render.js';
 import { application } from './application.js';
 import { overview } from './overview.js';
 import { tree } from './tree.js';
 import { sessions } from './sessions.js';
 import { locks } from './locks.js';
 import { jobs } from './jobs.js';
+import { singletons } from './singletons.js';
 import { elections } from './elections.js';
 import { namespaces } from './namespaces.js';
 
 const PERIOD_MS = 2000;
-const LATE_MS = 3000;
-const views = host.isApplication ? { overview: application, locks, jobs, tree }
-  : { overview, locks, jobs, sessions, tree, elections, namespaces };
+// A frozen server neither answers nor refuses. A view may wait for one frozen member while the others answer.
+const PULSE_LATE_MS = 3000;
+const VIEW_LATE_MS = 15000;
+const views = host.isApplication ? { overview: application, locks, jobs, singletons, tree }
+  : { overview, locks, jobs, singletons, sessions, tree, elections, namespaces };
 const main = document.getElementById('main');
 const state = document.getElementById('state');
 const tabs = document.getElementById('tabs');
@@ -23,35 +28,97 @@ const logout = document.getElementById('logout');
 const lost = document.getElementById('lost');
 const isIn = () => host.isApplication || login.token;
 let current = null;
-let timer = 0;
+let pulse = null;
+// Why the page has stopped asking. With OpenID Connect, each request without a login would leave cookies behind.
+let loggedOut = null;
 
 function place() {
-  const [[name, path] = []] = new URLSearchParams(location.hash.slice(1).replaceAll('+', '%2B'));
-  return { name: Object.hasOwn(views, name) ? name : 'overview', path: path || '/' };
+  const [[name, filter = ''] = []] = new URLSearchParams(location.hash.slice(1).replaceAll('+', '%2B'));
+  return { name: Object.hasOwn(views, name) ? name : 'overview', filter };
 }
 
-// Says in the header, which is always in sight, that the view is old. Without a reason it takes that back.
-function warn(why) {
-  const since = current?.shownAt;
-  const text = !why ? '' : `${why.replace(/\.?$/, '.')}${
-    since ? ` What you see is from ${since.toLocaleString()}.` : ''} The page keeps trying.`;
-  // Set only after a change, because screen readers would announce it again.
-  if (lost.textContent !== text) lost.textContent = text;
+// Says in the header, which is always in sight, if the view may be old. A view about the servers reads no znodes, so
+// it is current without a quorum too.
+function warn() {
+  const why = current && (loggedOut ?? pulse.why ?? current.poll.why);
+  const isOld = Boolean(why) && !(current.isAboutServers && pulse.isAnswered && !current.poll.why);
+  const since = isOld && current.shownAt ? ` What you see is from ${current.shownAt.toLocaleString()}.` : '';
+  render(lost, why ? `${why.replace(/\.?$/, '.')}${since}${loggedOut ? '' : ' The page keeps trying.'}` : null);
   lost.hidden = !why;
-  document.body.classList.toggle('stale', Boolean(why));
+  document.body.classList.toggle('stale', isOld);
+}
+
+// Calls `read` again and again, one call at a time. `why` is what it has thrown or returned, or that it is late.
+class Poll {
+  constructor(read, lateMs, late) {
+    Object.assign(this, { read, lateMs, late, why: null });
+  }
+
+  async now() {
+    this.isWanted = true;
+    if (this.isAsking || this.isStopped || loggedOut || document.hidden) return;
+    clearTimeout(this.timer);
+    [this.isAsking, this.isWanted] = [true, false];
+    const late = setTimeout(() => {
+      this.why ??= this.late;
+      this.isAnswered = false;
+      warn();
+    }, this.lateMs);
+    [this.why, this.isAnswered] = await this.read().then((why) => [why, true], (error) => [error.message, false]);
+    clearTimeout(late);
+    this.isAsking = false;
+    warn();
+    this.timer = setTimeout(() => this.now(), this.isWanted ? 0 : PERIOD_MS);
+  }
+}
+
+// Whether the server can prove that its tree is current. One without a quorum still answers reads.
+async function readPulse() {
+  const answer = await get('pulse');
+  // Ages that a view has shown before the first pulse are corrected at once.
+  if (answer.now && setClock(answer.now)) current?.poll.now();
+  return answer.error ?? null;
+}
+
+async function readView(view) {
+  const began = performance.now();
+  try {
+    await view.refresh();
+  } finally {
+    if (view === current) main.setAttribute('aria-busy', 'false');
+  }
+  if (view !== current) return null;
+  // What was read without that proof stays marked as old until it is read again.
+  if (pulse.why && !view.isAboutServers) return pulse.why;
+  view.shownAt = new Date();
+  review(began);
+  return null;
+}
+
+function close() {
+  if (current) current.poll.isStopped = true;
+  current = null;
+  leave();
+  state.textContent = '';
+}
+
+// Does something that would lose an unsaved edit, if the reader agrees.
+function unlessUnsaved(act) {
+  if (!current?.isUnsaved?.()) act();
+  else ask('Discard your changes?', 'You have not saved them.', 'Discard them', 'Keep editing', act);
 }
 
 function showLogin(why) {
-  clearTimeout(timer);
-  current = null;
-  warn(null);
+  login.clear();
+  close();
+  if (pulse) pulse.isStopped = true;
+  warn();
   main.setAttribute('aria-busy', 'false');
   tabs.hidden = logout.hidden = true;
-  state.textContent = '';
   const token = el('input', { id: 'token', type: 'password', required: true, autocomplete: 'off',
     'aria-describedby': 'token-help' });
   const identity = el('input', { id: 'identity', type: 'password', autocomplete: 'off',
-    'aria-describedby': 'identity-help' });
+    pattern: '[^:]+:.+', title: 'user:password', 'aria-describedby': 'identity-help' });
   main.replaceChildren(el('form', {
     class: 'card login',
     onsubmit: (event) => {
@@ -72,35 +139,6 @@ function showLogin(why) {
       + 'the permissions of world:anyone.' }),
   el('button', { type: 'submit', text: 'Log in' })));
   token.focus();
-}
-
-async function refresh() {
-  const view = current;
-  if (view === null || view.isAsking || document.hidden) return;
-  clearTimeout(timer);
-  view.isAsking = true;
-  const began = new Date();
-  // A frozen server neither answers nor refuses.
-  const late = setTimeout(() => {
-    if (view === current && lost.hidden) warn('The server does not answer.');
-  }, LATE_MS);
-  const error = await view.refresh().then(() => null, (reason) => reason);
-  clearTimeout(late);
-  view.isAsking = false;
-  if (view !== current) return;
-  if (error instanceof LoginNeeded) {
-    login.clear();
-    showLogin(error.message);
-    return;
-  }
-  if (error === null) {
-    view.shownAt = new Date();
-    grow(main);
-  }
-  main.setAttribute('aria-busy', 'false');
-  warn(error?.message);
-  // A view that is costly to read is read less often.
-  timer = setTimeout(refresh, Math.min(Math.max(PERIOD_MS, Date.now() - began), 2 * PERIOD_MS));
 }
 
 function markTab() {
@@ -126,18 +164,21 @@ async function offerMap() {
 }
 
 function open() {
-  const { name, path } = place();
+  const { name, filter } = place();
+  close();
   markTab();
   if (!host.isApplication && !document.getElementById('map')) offerMap();
-  const title = path === '/' ? `${name[0].toUpperCase()}${name.slice(1)}` : path;
+  const title = name === 'tree' && filter.length > 1 ? filter : `${name[0].toUpperCase()}${name.slice(1)}`;
   document.title = `${title} – Orleans.Coord`;
   main.setAttribute('aria-label', title);
   main.setAttribute('aria-busy', 'true');
   main.replaceChildren();
-  current = views[name](main, { path, state, get, grid, linkTo });
-  current.hash = location.hash;
-  if (!lost.hidden) warn('The server does not answer.');
-  refresh();
+  const view = views[name](main, { filter, state });
+  view.hash = location.hash;
+  view.poll = new Poll(() => readView(view), VIEW_LATE_MS, 'The server is slow to answer for this view.');
+  current = view;
+  warn();
+  view.poll.now();
 }
 
 function start() {
@@ -153,30 +194,39 @@ function start() {
   }
   tabs.hidden = false;
   logout.hidden = host.isApplication;
+  loggedOut = null;
+  if (pulse) pulse.isStopped = true;
+  pulse = new Poll(readPulse, PULSE_LATE_MS, 'The server does not answer.');
+  pulse.now();
   open();
 }
 
-logout.addEventListener('click', () => {
-  login.clear();
-  showLogin('');
+logout.addEventListener('click', () => unlessUnsaved(() => showLogin('')));
+addEventListener('loggedout', ({ detail }) => {
+  if (current === null) return;
+  loggedOut = detail;
+  if (host.isApplication || current.isUnsaved?.()) warn();
+  else showLogin(detail);
 });
+addEventListener('outdated', () => current?.poll.now());
 document.getElementById('skip').addEventListener('click', (event) => {
   // The address's fragment names the view.
   event.preventDefault();
   main.focus();
 });
 addEventListener('hashchange', () => {
-  if (!isIn()) return;
+  const wanted = location.hash;
   if (current?.isUnsaved?.()) {
-    const wanted = location.hash;
     history.replaceState(null, '', current.hash);
-    ask('Discard your changes?', 'You have not saved them.', 'Discard them', 'Keep editing', () => {
-      current = null;
+    unlessUnsaved(() => {
+      close();
       location.hash = wanted;
     });
     return;
   }
-  open();
+  if (wanted.startsWith('#login=')) start();
+  else if (isIn()) open();
+  else return;
   // The focused element may be gone. So the new view gets the focus, and a screen reader announces it.
   main.focus({ preventScroll: true });
   scrollTo(0, 0);
@@ -185,5 +235,10 @@ addEventListener('beforeunload', (event) => {
   if (current?.isUnsaved?.()) event.preventDefault();
 });
 [...tabs.children].filter((tab) => !views[tab.hash.slice(1)]).forEach((tab) => tab.remove());
-document.addEventListener('visibilitychange', refresh);
+document.addEventListener('visibilitychange', () => {
+  // The reader may have logged in again in another tab.
+  loggedOut = null;
+  pulse?.now();
+  current?.poll.now();
+});
 start();

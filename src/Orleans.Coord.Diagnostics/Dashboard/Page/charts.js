@@ -1,9 +1,12 @@
 // Line charts of the last minutes, drawn as SVG.
 import { el, svg } from './dom.js';
+import { render } from './render.js';
 
 const WIDTH = 320;
 const HEIGHT = 90;
 const LEAST_MS = 60000;
+// A longer time between two points, counted in usual ones, is an outage. No line crosses it.
+const OUTAGE = 2.5;
 
 /** Rounds up to a suitable end of an axis. */
 export function niceCeiling(value) {
@@ -38,10 +41,13 @@ export class Chart {
     this.left.textContent = `${span / LEAST_MS} min ago`;
     const most = niceCeiling(Math.max(0, ...shown.flatMap((point) => this.series.map(([key]) => point[key] ?? 0))));
     this.top.textContent = `${format(most)} ${this.unit}`;
+    const steps = shown.map((point, i) => point.at - (shown[i - 1] ?? point).at);
+    const longest = OUTAGE * steps.toSorted((a, b) => a - b)[steps.length >> 1];
     const texts = this.series.map(([key, name], i) => {
       let pen = 'M';
       let path = '';
-      for (const point of shown) {
+      for (const [n, point] of shown.entries()) {
+        if (steps[n] > longest) pen = 'M';
         if (point[key] === null) {
           pen = 'M';
         } else {
@@ -56,7 +62,7 @@ export class Chart {
       const latest = shown.length > 0 ? shown[shown.length - 1][key] : null;
       return { name, text: latest === null ? '–' : format(latest), mark: i };
     });
-    this.now.replaceChildren(...texts.map(({ name, text, mark }) => el('span', { class: `key key${mark}` },
+    render(this.now, texts.map(({ name, text, mark }) => el('span', { class: `key key${mark}` },
       el('b', { text }), ` ${name}`)));
     this.picture.setAttribute('aria-label',
       `${this.title}: ${texts.map(({ name, text }) => `${name} ${text}`).join(', ')} ${this.unit}`);

@@ -80,12 +80,27 @@ export function readings(data) {
   };
 }
 
-/** The editor's text: as `readings`, but hexadecimal without offsets and characters. */
+// Only such JSON can be laid out for the editor, and be put back exactly as it was.
+const isCompact = (text) => text !== null && isJson(text) && layOut(text, '') === text;
+
+/** The editor's text; undefined if the data do not fit the format. */
 export function draft(data, format) {
-  return format === 'Hex' ? rows(data, (row) => row.map(pair).join(' ')) : readings(data)[format];
+  if (format === 'Hex') return rows(data, (row) => row.map(pair).join(' '));
+  const all = readings(data);
+  return format === 'JSON' && all.JSON && !isCompact(all.Text) ? all.Text : all[format];
 }
 
-/** The bytes of the editor's text. JSON that was on one line stays on one line. */
+// A text area turns every line end into LF. The lines before and after the edit get their own ends back.
+function withEndsOf(before, text) {
+  const ends = before.match(/\r\n?|\n/g) ?? ['\n'];
+  const [old, lines] = [before.split(/\r\n?|\n/), text.split('\n')];
+  const edited = Math.max(0, lines.findIndex((line, i) => line !== old[i]));
+  const added = lines.length - old.length;
+  const endOf = (i) => ends[i < edited ? i : Math.max(edited, i - added)] ?? ends.at(-1);
+  return lines.map((line, i) => (i < lines.length - 1 ? line + endOf(i) : line)).join('');
+}
+
+/** The bytes of the editor's text. What the reader has not touched stays as it was `before`. */
 export function bytesOf(text, format, before) {
   if (format === 'Hex') {
     const digits = text.replace(/\s+/g, '');
@@ -98,10 +113,9 @@ export function bytesOf(text, format, before) {
     } catch (error) {
       throw new Error(`This is not JSON: ${error.message}. Correct it, or save it as text.`);
     }
-    if (!(textOf(before) ?? '').trim().includes('\n')) return new TextEncoder().encode(layOut(text, ''));
+    if (isCompact(textOf(before))) return new TextEncoder().encode(layOut(text, ''));
   }
-  // A text area turns CRLF into LF.
-  return new TextEncoder().encode(textOf(before)?.includes('\r\n') ? text.replace(/\r?\n/g, '\r\n') : text);
+  return new TextEncoder().encode(withEndsOf(textOf(before) ?? '', text));
 }
 
 /** Bytes from base64, and back. */

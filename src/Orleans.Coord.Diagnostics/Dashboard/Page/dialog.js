@@ -23,17 +23,21 @@ export function ask(title, text, yes, no, action) {
 /** A form. `action` returns an error message, or null if the form can close. */
 export function form(title, fields, yes, action) {
   const wrong = el('div');
+  const inputs = el('fieldset', { class: 'fields' }, fields);
   const submit = el('button', { type: 'submit', text: yes });
   const dialog = open(title, el('form', {
     class: 'fields',
     onsubmit: async (event) => {
       event.preventDefault();
-      submit.disabled = true;
+      if (inputs.disabled) return;
+      // What is typed from now on would not be sent.
+      [inputs.disabled, submit.textContent] = [true, `${yes}…`];
+      submit.focus();
       const error = await action().catch((reason) => reason.message);
-      submit.disabled = false;
+      [inputs.disabled, submit.textContent] = [false, yes];
       if (error) wrong.replaceChildren(problem(error));
       else dialog.close();
     },
-  }, fields, wrong, el('div', { class: 'row buttons' },
+  }, inputs, wrong, el('div', { class: 'row buttons' },
     el('button', { type: 'button', class: 'quiet', text: 'Cancel', onclick: () => dialog.close() }), submit)));
 }

@@ -1,6 +1,6 @@
 // Small helpers. Text is never inserted as markup, because clients can write anything into znodes.
 
-/** An element with attributes and children. `on…` are listeners, and `text` is its text. */
+/** An element with attributes and children. `on…` are handlers, `text` is its text, and `key` is for `render`. */
 export function el(name, attributes = {}, ...children) {
   return fill(document.createElement(name), attributes, children);
 }
@@ -13,11 +13,12 @@ export function svg(name, attributes = {}, ...children) {
 function fill(element, attributes, children) {
   for (const [key, value] of Object.entries(attributes)) {
     if (key === 'text') element.textContent = value;
-    else if (key.startsWith('on')) element.addEventListener(key.slice(2), value);
+    else if (key === 'key') element.dataset.key = value;
+    else if (key.startsWith('on')) element[key] = value;
     else if (value === true) element.setAttribute(key, '');
     else if (value !== false && value !== null && value !== undefined) element.setAttribute(key, value);
   }
-  element.append(...children.flat().filter((child) => child !== null && child !== undefined));
+  element.append(...children.flat(Infinity).filter((child) => child !== null && child !== undefined));
   return element;
 }
 
@@ -56,56 +57,45 @@ export function duration(ms) {
   return two(Math.floor(seconds / 86400), 'd', Math.floor((seconds % 86400) / 3600), 'h');
 }
 
+let clockAheadMs = 0;
+
+/** Ages follow the server's time, because the browser's clock may be wrong. Returns whether they have changed. */
+export function setClock(ms) {
+  const isOff = Math.abs(ms - Date.now() - clockAheadMs) > 1500;
+  if (isOff) clockAheadMs = ms - Date.now();
+  return isOff;
+}
+
+const since = (ms) => duration(Date.now() + clockAheadMs - ms);
+
 /** A time, with its age as the tooltip. */
 export function moment(ms) {
   if (!ms || ms < 0) return el('span', { text: '–' });
   const date = new Date(ms);
-  return el('time', { datetime: date.toISOString(), title: `${duration(Date.now() - ms)} ago`,
-    text: date.toLocaleString() });
+  return el('time', { datetime: date.toISOString(), title: `${since(ms)} ago`, text: date.toLocaleString() });
 }
 
 /** An age, with the time as the tooltip. */
 export function ago(ms) {
   const date = new Date(ms);
-  return el('time', { datetime: date.toISOString(), title: date.toLocaleString(), 'data-since': ms,
-    text: duration(Date.now() - ms) });
+  return el('time', { datetime: date.toISOString(), title: date.toLocaleString(), text: since(ms) });
 }
 
-/** Updates the ages that `ago` made. */
-export function grow(element) {
-  for (const one of element.querySelectorAll('time[data-since]')) {
-    one.textContent = duration(Date.now() - Number(one.dataset.since));
-  }
-}
-
-/** A table that scrolls sideways by itself; `rows` are arrays of text or elements. */
+/** A table that scrolls sideways by itself. A row has a `key`, and `cells` of text or elements. */
 export function table(caption, heads, rows) {
-  const cell = (value) => (value instanceof Node ? value : document.createTextNode(value ?? '–'));
+  const cell = (value, i) => el('td', { 'data-head': heads[i], class: value === '–' && 'none' }, value ?? '–');
   return el('div', { class: 'scroll', role: 'region', 'aria-label': caption, tabindex: '0' },
     el('table', {},
       el('caption', { class: 'unseen', text: caption }),
       el('thead', {}, el('tr', {}, heads.map((head) => el('th', { scope: 'col', text: head })))),
-      el('tbody', {}, rows.map((row) => el('tr', {}, row.map((value, i) => (
-        el('td', { 'data-head': heads[i], class: value === '–' ? 'none' : false }, cell(value)))))))));
+      el('tbody', {}, rows.map(({ key, cells }) => el('tr', { key }, cells.map(cell))))));
 }
+
+/** The address of a znode's page. */
+export const to = (path) => `#tree=${encodeURIComponent(path)}`;
 
 /** A link into the tree. */
-export const pathLink = (path) => el('a', { class: 'path', href: `#tree=${encodeURIComponent(path)}`, text: path });
-
-/** A place for the outcome of a button. It scrolls into sight, because the button may be far from it. */
-export function notice() {
-  const element = el('div', { class: 'notice', role: 'status' });
-  const show = (line) => {
-    element.replaceChildren(line);
-    element.scrollIntoView({ block: 'nearest' });
-  };
-  return {
-    element,
-    fine: (text) => show(el('p', { class: 'fine', text: `✓ ${text}` })),
-    wrong: (text) => show(problem(text)),
-    clear: () => element.replaceChildren(),
-  };
-}
+export const pathLink = (path) => el('a', { class: 'path', href: to(path), text: path });
 
 /** An error message, which screen readers announce. */
 export const problem = (text) => el('p', { class: 'problem', role: 'alert', text });

@@ -1,5 +1,7 @@
 // The measured elections, newest first: who became the leader, and how long clients waited.
 import { count, el, moment, number, table } from './dom.js';
+import { get } from './api.js';
+import { render } from './render.js';
 
 // Papers on coordination services use these names.
 const TIMES = [
@@ -24,9 +26,10 @@ function title(election) {
 }
 
 function card(election) {
+  const item = { key: election.term ?? 'newest', class: 'card' };
   if (election.propagation_ms === null && !election.won_here) {
     const ms = election.leader_election_ms;
-    return el('li', { class: 'card' }, el('div', { class: 'row' }, title(election)), el('p', { class: 'hint' },
+    return el('li', item, el('div', { class: 'row' }, title(election)), el('p', { class: 'hint' },
       ms === null ? '' : ['This silo was without a leader for ', el('b', { text: time(ms) }), '. '],
       `Member ${election.leader_id} has not reported the other times.`));
   }
@@ -35,33 +38,30 @@ function card(election) {
     const ms = election[`${name}_ms`];
     return ms > 0 ? el('progress', { max: 100, value: 100 * ms / whole, 'aria-hidden': 'true' }) : null;
   };
-  return el('li', { class: 'card' }, el('div', { class: 'row' }, title(election)),
+  return el('li', item, el('div', { class: 'row' }, title(election)),
     el('dl', { class: 'times' }, TIMES.map(([name, text]) => el('div', {}, el('dt', { text }),
       el('dd', {}, el('b', { text: time(election[`${name}_ms`]) }), bar(name))))));
 }
 
 /** The view. */
-export function elections(main, { state, get }) {
+export function elections(main) {
   const list = el('ul', { class: 'plain' });
   const summary = el('p', { class: 'hint', role: 'status' });
   main.append(el('h2', { text: 'Leaders of the ensemble' }), summary, list,
     el('details', { class: 'card' }, el('summary', { text: 'What the times mean' }),
-      table('What the times mean', ['Time', 'Meaning'], TIMES.map(([, title, meaning]) => [title, meaning]))));
-  let shown = '';
+      table('What the times mean', ['Time', 'Meaning'], TIMES.map(([key, ...cells]) => ({ key, cells })))));
   return {
+    isAboutServers: true,
     async refresh() {
       const answer = await get('elections');
       if (answer.error) throw new Error(answer.error);
-      state.textContent = '';
-      if (shown === JSON.stringify(answer)) return;
-      shown = JSON.stringify(answer);
       const all = answer.elections.toReversed();
-      summary.textContent = answer.leaderless ? 'This silo has no leader now. The elections below are earlier ones.'
+      render(summary, answer.leaderless ? 'This silo has no leader now. The elections below are earlier ones.'
         : answer.alone ? 'This silo is the only member. It needs no election.'
         : all.length === 0 ? 'No election is known.'
           : answer.scope === 'ensemble' ? 'The newest election. Use --admin to see all that are remembered.'
-            : all.length === 1 ? 'One election is known.' : `${count(all.length)} elections, newest first.`;
-      list.replaceChildren(...all.map(card));
+            : all.length === 1 ? 'One election is known.' : `${count(all.length)} elections, newest first.`);
+      render(list, all.map(card));
     },
   };
 }

@@ -1,5 +1,7 @@
 // The map of silos and namespaces: where each member is, who leads, and what moves.
 import { bytes, count, el } from './dom.js';
+import { grid as ask, linkTo } from './api.js';
+import { render } from './render.js';
 
 const SHOWN = 200;
 const MOST_PROBLEMS = 5;
@@ -134,7 +136,7 @@ function lineThrough(id, moves) {
 function row(space, silos, link) {
   const tone = { healthy: 'good', moving: 'moves', degraded: 'warn', 'no leader': 'bad', unknown: 'bad' }[space.state];
   const state = space.state === 'degraded' ? `degraded: ${space.serving} of ${space.size} serve` : space.state;
-  return el('tr', { 'data-name': space.name },
+  return el('tr', { key: space.name, 'data-name': space.name },
     el('th', { scope: 'row' },
       link(space) ? el('a', { href: link(space), text: space.name }) : el('b', { text: space.name }),
       el('small', { class: 'word', text: `port ${space.port || 'none'} · ${bytes(space.memoryBytes)}` }),
@@ -146,7 +148,7 @@ function row(space, silos, link) {
 }
 
 /** The view. */
-export function namespaces(main, { state, grid: ask, linkTo }) {
+export function namespaces(main) {
   const top = el('div', { 'aria-live': 'polite' });
   const filter = el('input', { type: 'search', placeholder: 'Name', 'aria-label': 'Filter namespaces', hidden: true });
   const map = el('table', { class: 'map' });
@@ -156,7 +158,6 @@ export function namespaces(main, { state, grid: ask, linkTo }) {
     el('p', { class: 'legend', 'aria-hidden': 'true' }, Object.keys(MARKS).map((kind) => mark(kind)))));
   let grid = { spaces: [], silos: [] };
   let answer = {};
-  let shown = '';
 
   function draw() {
     const found = grid.spaces.filter((space) => space.name.includes(filter.value.trim()));
@@ -165,8 +166,8 @@ export function namespaces(main, { state, grid: ask, linkTo }) {
     // A silo serves the dashboard of each namespace of which it has a member.
     const link = (space) => space.members.some((one) => one.silo === answer.silo && serves(one)) && linkTo(space.name);
     filter.hidden = grid.spaces.length <= 12 && filter.value === '';
-    left.textContent = found.length > SHOWN ? `${SHOWN} of ${count(found.length)} are shown.` : '';
-    map.replaceChildren(
+    render(left, found.length > SHOWN ? `${SHOWN} of ${count(found.length)} are shown.` : '');
+    render(map,
       el('thead', {}, el('tr', {}, el('th', { scope: 'col', text: 'Namespace' }), grid.silos.map(siloHead))),
       el('tbody', {}, found.toSorted((a, b) => calm(a) - calm(b)).slice(0, SHOWN)
         .map((space) => row(space, grid.silos, link))),
@@ -175,14 +176,12 @@ export function namespaces(main, { state, grid: ask, linkTo }) {
 
   filter.addEventListener('input', draw);
   return {
+    isAboutServers: true,
     async refresh() {
       const next = await ask();
       if (next.error) throw new Error(next.error);
-      state.textContent = '';
-      if (shown === JSON.stringify(next)) return;
-      shown = JSON.stringify(next);
       [answer, grid] = [next, model(next)];
-      top.replaceChildren(glance(grid, next.stale));
+      render(top, glance(grid, next.stale));
       draw();
     },
   };

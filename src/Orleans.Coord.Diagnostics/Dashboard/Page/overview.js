@@ -1,6 +1,9 @@
 // The state of the ensemble, and charts of its last hour.
 import { ago, bytes, count, duration, el, number, table } from './dom.js';
+import { get } from './api.js';
 import { Chart } from './charts.js';
+import { render } from './render.js';
+import { fact, group, status, troubles } from './status.js';
 
 const HOUR_MS = 3600000;
 const SPANS = { '5 min': 300000, '1 hour': HOUR_MS };
@@ -71,7 +74,7 @@ function members(answer) {
   const title = answer.scope === 'ensemble' ? 'Servers' : 'Members';
   return el('section', { class: 'card' }, el('h3', { text: title }),
     table(title, columns.map(([head]) => head),
-      answer.members.map((member) => columns.map(([, cell]) => cell(member)))),
+      answer.members.map((member) => ({ key: member.name, cells: columns.map(([, cell]) => cell(member)) }))),
     answer.leader === null || answer.members.some((member) => member.lag !== null) ? null : el('p', { class: 'hint',
       text: `Only the leader, member ${answer.leader}, knows how far each member is behind.` }));
 }
@@ -82,24 +85,18 @@ function slowRequests(list) {
   return el('section', { class: 'card slow' }, el('h3', { text: 'Slow requests' }),
     table('Slow requests', ['When', 'Request', 'Took', 'Until its turn', 'Leader', 'This disk', 'A majority', 'Answer',
       'Client'],
-      list.toReversed().map((one) => [
+      list.toReversed().map((one) => ({ key: `${one.timestamp} ${one.session_id}`, cells: [
         el('span', {}, ago(one.timestamp), ' ago'), el('span', { class: 'mono', text: one.request }),
         el('b', { text: ms(one.total_ms) }), ms(one.queue_ms), ms(one.forward_ms), ms(one.sync_ms),
-        ms(one.commit_ms), ms(one.apply_ms), `${one.client}, ${one.session_id}`])),
+        ms(one.commit_ms), ms(one.apply_ms), `${one.client}, ${one.session_id}`] }))),
     el('p', { class: 'hint', text: 'The largest part shows the cause: the load of this silo, the network to the '
       + 'leader, this disk, the other members, or the request itself.' }));
 }
-
-// Unknown values are left out.
-const fact = (name, value, hint) => (value === '–' ? null
-  : el('div', {}, el('dt', { text: name }), el('dd', { title: hint ?? false }, value)));
 
 function facts(answer) {
   const { figures } = answer;
   const snapshot = answer.last_snapshot;
   const own = answer.scope === 'silo';
-  const group = (title, all) => (all.every((one) => one === null) ? null
-    : el('section', { class: 'card' }, el('h3', { text: title }), el('dl', { class: 'lines' }, all)));
   return el('div', { class: 'groups' },
     group('Data', [
       fact('Znodes', count(figures.znode_count)), fact('Size', bytes(figures.approximate_data_size)),
@@ -125,7 +122,7 @@ function facts(answer) {
 
 function headline(answer) {
   const term = answer.figures.coord_term ? `term ${count(answer.figures.coord_term)}` : null;
-  const since = answer.election ? el('span', {}, 'for ', ago(answer.election.timestamp)) : null;
+  const since = answer.election ? el('span', { 'aria-live': 'off' }, 'for ', ago(answer.election.timestamp)) : null;
   const join = (parts) => parts.filter((part) => part !== null).flatMap((part, i) => (i ? [' · ', part] : [part]));
   if (answer.state === 'standalone') return ['One server, alone', ['It has no other members.']];
   if (answer.leader === null && answer.scope === 'ensemble') {
@@ -152,20 +149,16 @@ function backup({ figures, scope, now }) {
     : ['Last backup: none yet'];
 }
 
-function glance(answer, lastBackup) {
+function glance(answer, found) {
   const [title, more] = headline(answer);
-  const bad = answer.warnings.length > 0;
-  return el('section', { class: `card status ${answer.failing ? 'alarm' : bad ? 'caution' : 'calm'}` },
-    el('div', {}, el('h2', { text: title }), el('p', { class: 'hint' }, more), lastBackup),
-    bad ? el('ul', { class: 'warnings' }, answer.warnings.map((text) => el('li', { text })))
-      : el('p', { class: 'fine', text: '✓ No problems found.' }));
+  return status([el('h2', { text: title }), el('p', { class: 'hint' }, more),
+    el('p', { class: 'hint', id: 'backup', 'aria-live': 'off' }, backup(answer))], answer, found);
 }
 
 /** The view. */
-export function overview(main, { state, get }) {
+export function overview(main, { state }) {
   const top = el('div', { 'aria-live': 'polite' });
-  const lastBackup = el('p', { class: 'hint', id: 'backup', 'aria-live': 'off' });
-  const group = el('div');
+  const ensemble = el('div');
   const slow = el('div');
   const rest = el('div');
   const charts = [
@@ -182,32 +175,31 @@ export function overview(main, { state, get }) {
     spans.forEach((one) => one.setAttribute('aria-pressed', String(one.textContent === span)));
     charts.forEach((chart) => chart.draw(history, number, SPANS[span]));
   }
-  main.append(top, group, el('div', { class: 'row heading' }, el('h2', { text: 'Load' }),
+  main.append(top, ensemble, el('div', { class: 'row heading' }, el('h2', { text: 'Load' }),
     el('div', { class: 'choices end', role: 'group', 'aria-label': 'Time shown' }, spans)),
     el('div', { class: 'charts' }, charts.map((chart) => chart.element)), slow,
     el('h2', { text: 'Figures' }), rest);
-  let said = '';
-  let shownSlow = '';
   let last = null;
+  let found = null;
+  let isChecking = false;
+  // This can take as long as an outage lasts, and the servers' state must not wait for it.
+  async function check() {
+    isChecking = true;
+    found = await troubles();
+    isChecking = false;
+    if (last) render(top, glance(last, found));
+  }
   return {
+    isAboutServers: true,
     async refresh() {
+      if (!isChecking) check();
       const answer = await get('overview', { since: history.at(-1)?.at ?? 0 });
       if (answer.error) throw new Error(answer.error);
-      state.textContent = answer.id ? `Member ${answer.id}, ${answer.state}` : answer.state;
-      // Rebuilt only after a change, because screen readers would announce it again.
-      const glanced = JSON.stringify([answer.warnings, answer.leader, answer.state, answer.figures.coord_term]);
-      if (said !== glanced) {
-        said = glanced;
-        top.replaceChildren(glance(answer, lastBackup));
-      }
-      lastBackup.replaceChildren(...backup(answer));
-      group.replaceChildren(...[members(answer)].filter((part) => part !== null));
-      const news = JSON.stringify(answer.slow_requests);
-      if (shownSlow !== news) {
-        shownSlow = news;
-        slow.replaceChildren(slowRequests(answer.slow_requests) ?? '');
-      }
-      rest.replaceChildren(facts(answer));
+      if (top.isConnected) render(state, answer.id ? `Member ${answer.id}, ${answer.state}` : answer.state);
+      render(top, glance(answer, found));
+      render(ensemble, members(answer));
+      render(slow, slowRequests(answer.slow_requests));
+      render(rest, facts(answer));
       const newest = history.at(-1)?.at ?? 0;
       history.push(...(answer.points ?? (last ? [point(last, answer)] : [])).filter((one) => one.at > newest));
       while (history[0]?.at < answer.now - HOUR_MS) history.shift();

@@ -1,84 +1,43 @@
 // The sessions: their clients, ephemeral znodes and watches. A session can be ended here.
-import { ago, count, duration, el, notice, pathLink } from './dom.js';
+import { ago, count, duration, el, pathLink } from './dom.js';
 import { endSession } from './api.js';
 import { ask } from './dialog.js';
+import { listView } from './list.js';
+import { button, give } from './orders.js';
 
-const SHOWN = 300;
-
-function paths(title, list, total) {
+function paths(one, many, list, total) {
   if (total === 0) return null;
-  return el('details', {}, el('summary', { text: `${count(total)} ${title}` }),
-    el('ul', { class: 'paths' }, list.map((path) => el('li', {}, pathLink(path))),
+  return el('details', { key: many }, el('summary', { text: `${count(total)} ${total === 1 ? one : many}` }),
+    el('ul', { class: 'paths' }, list.map((path) => el('li', { key: path }, pathLink(path))),
       total > list.length ? el('li', { class: 'hint', text: `and ${count(total - list.length)} more` }) : null));
 }
 
-function card(session, onend) {
+const end = ({ id, ephemeral_count: owned }) => ask(`End session ${id}?`,
+  `Its ${count(owned)} ephemeral znodes and its locks are deleted. Its client needs a new session.`,
+  'End it', 'Keep it', () => give(`Ending session ${id}`,
+    async () => ({ error: await endSession(id), text: `Session ${id} is ended.` })));
+
+function card(session) {
   const facts = [
-    session.client ? `from ${session.client}` : 'connected to another member, or not connected',
+    session.client ? `from ${session.client}` : 'on another member, inside a silo, or not connected',
     `time-out ${duration(session.timeout_ms)}`,
     session.requests === null ? null : `${count(session.requests)} requests`,
     session.local ? 'local' : null].filter((fact) => fact !== null);
-  return el('li', { class: 'card session' },
+  return el('li', { key: session.id, class: 'card session' },
     el('div', { class: 'row' }, el('h3', { class: 'mono', text: session.id }),
       session.since ? el('span', { class: 'hint' }, 'connected for ', ago(session.since)) : null,
-      el('button', { type: 'button', class: 'danger end', text: 'End',
-        'aria-label': `End session ${session.id}`, onclick: () => onend(session) })),
+      button('End', `End session ${session.id}`, true, () => end(session), 'danger end')),
     el('p', { class: 'hint', text: facts.join(' · ') }),
-    paths(session.ephemeral_count === 1 ? 'ephemeral znode' : 'ephemeral znodes', session.ephemerals,
-      session.ephemeral_count),
-    paths(session.watch_count === 1 ? 'watch' : 'watches', session.watches, session.watch_count));
+    paths('ephemeral znode', 'ephemeral znodes', session.ephemerals, session.ephemeral_count),
+    paths('watch', 'watches', session.watches, session.watch_count));
 }
 
 /** The view. */
-export function sessions(main, { path, state, get }) {
-  // A lock's holder is a link to its session.
-  const filter = el('input', { type: 'search', placeholder: 'Id, address or path', 'aria-label': 'Filter sessions',
-    value: path === '/' ? '' : path });
-  const list = el('ul', { class: 'plain' });
-  const summary = el('p', { class: 'hint', role: 'status' });
-  const said = notice();
-  main.append(el('h2', { text: 'Sessions' }), filter, summary, said.element, list);
-  let shown = '';
-  let answer = { sessions: [], total: 0 };
-  const matches = (session) => [session.id, session.client ?? '', ...session.ephemerals, ...session.watches]
-    .some((text) => text.includes(filter.value.trim()));
-
-  const onend = (session) => ask(`End session ${session.id}?`,
-    `Its ${count(session.ephemeral_count)} ephemeral znodes and its locks are deleted. Its client needs a new session.`,
-    'End it', 'Keep it', async () => {
-      const error = await endSession(session.id).catch((reason) => reason.message);
-      if (error) said.wrong(error);
-      else said.fine(`Session ${session.id} is ended.`);
-      // If this fails, the next regular refresh says why.
-      await load().catch(() => {});
-    });
-
-  function draw() {
-    const found = answer.sessions.filter(matches);
-    summary.textContent = `${count(found.length)} of ${count(answer.total)}`
-      + (found.length > SHOWN ? `; the first ${SHOWN} are shown` : '')
-      + (answer.incomplete ? '; sessions or watches are missing, because there are too many to list' : '');
-    const open = new Set([...list.querySelectorAll('details[open]')].map((one) => one.dataset.key));
-    list.replaceChildren(...found.slice(0, SHOWN).map((session) => card(session, onend)));
-    for (const one of list.querySelectorAll('details')) {
-      one.dataset.key = one.closest('li.session').querySelector('h3').textContent
-        + one.firstChild.textContent.split(' ')[1];
-      one.open = open.has(one.dataset.key);
-    }
-  }
-
-  async function load() {
-    const next = await get('sessions', { id: filter.value.trim() });
-    if (next.error) throw new Error(next.error);
-    state.textContent = '';
-    answer = next;
-    // Rebuilt only if sessions come or go, so that buttons do not vanish every two seconds.
-    const what = JSON.stringify(next.sessions.map(({ id, client, ephemerals, watches }) => (
-      [id, client, ephemerals, watches])));
-    if (what !== shown) draw();
-    shown = what;
-  }
-
-  filter.addEventListener('input', draw);
-  return { refresh: load };
-}
+export const sessions = (main, { filter }) => listView(main, {
+  name: 'sessions',
+  title: 'Sessions',
+  hint: 'Each client has a session, and so has a silo that uses locks, jobs or providers itself.',
+  placeholder: 'Id, address or path',
+  filter,
+  draw: (answer) => answer.sessions.map(card),
+});

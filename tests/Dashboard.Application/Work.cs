@@ -1,0 +1,38 @@
+using Orleans.Coord.Client.Hosting;
+using Orleans.Coord.Clustering;
+using Orleans.Coord.Recipes;
+
+namespace Dashboard.Application;
+
+/// <summary>A job whose history changes all the time.</summary>
+internal sealed class Stock : ICoordJob
+{
+    public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) => Task.CompletedTask;
+}
+
+/// <summary>A job that runs only when somebody asks for it, and ends at once.</summary>
+internal sealed class Report : ICoordJob
+{
+    public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) => Console.Out.WriteLineAsync("report");
+}
+
+[GrainType("importer")]
+internal sealed class Importer : SingletonGrain
+{
+    protected override Task RunAsync(CoordHandle hold, CancellationToken lost) => Task.Delay(Timeout.Infinite, lost);
+}
+
+/// <summary>A job by key. It fails for one tenant while a file <c>failing</c> exists.</summary>
+internal sealed class Digest : ICoordJob
+{
+    public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
+        run.Key == "tenant-77" && File.Exists("failing")
+            ? throw new IOException("The mailbox is full")
+            : Task.CompletedTask;
+}
+
+[GrainType("poller")]
+internal sealed class Poller : SingletonGrain
+{
+    protected override Task RunAsync(CoordHandle hold, CancellationToken lost) => Task.Delay(Timeout.Infinite, lost);
+}

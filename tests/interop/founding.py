@@ -149,6 +149,25 @@ def test_lone_silo_grows() -> None:
             assert has(c, "/kept") and write(b, "/later") > before
 
 
+def test_grows_while_away() -> None:
+    """new silos that start while the single founder is away give up founding when it comes, and then join it"""
+    a, b, c = silos = servers.silos(3)
+    with servers.Server("coord") as lone:
+        write(lone, "/kept")
+        lone.stop()
+        a.data = lone.data
+        with b.launched(), c.launched():
+            suite.eventually(lambda: all((silo.data / "VOTERS").exists() for silo in (b, c)), "they become founders")
+            with a:
+                for silo in (b, c):
+                    await_instead_of_ready(silo, "start this silo again")
+                    suite.eventually(lambda: not silo.running, "it ends")
+                for silo in (b, c):
+                    silo.start()
+                suite.eventually(lambda: coord(silos, "member", "list").count("follower") == 2, "they vote")
+                assert has(c, "/kept")
+
+
 def test_first_founder() -> None:
     """the first founder, wiped and started before the others, gives up its new tree when they come"""
     with replacing.Cluster(servers.WITHOUT_ORLEANS) as cluster:

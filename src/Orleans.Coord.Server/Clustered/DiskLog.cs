@@ -59,7 +59,7 @@ internal sealed class DiskLog(SiloDescription description, SiloOrleans? orleans,
     public async Task<(long Zxid, int Znodes)?> ServeAsync(CancellationToken cancelled)
     {
         Task<(long Zxid, int Znodes)> serving = _root!.ServeAsync(orleans?.Started ?? Task.CompletedTask, cancelled);
-        if (description.Settings is { ReplaceLostMember: true, Join: false }
+        if (description is { Settings.Join: false, Bootstrap.MayStopFounding: true }
             && await IsLostFounderAsync(serving, cancelled))
         {
             serving.Ignore();

@@ -69,6 +69,9 @@ internal sealed partial class ClusterBootstrap
     /// <summary>Whether a new silo gets its id from the group. Otherwise it waits until an operator adds it.</summary>
     public bool AsksForId => _list.Own is null;
 
+    /// <summary>Whether a founder with an empty directory gives up its id if <see cref="IsTakenAsync"/>.</summary>
+    public bool MayStopFounding => Settings.ReplaceLostMember || AsksForId;
+
     private MemberPorts Ports => _ports!;
 
     private IEnumerable<ClusterEntry> Others => _list.Entries.Where(entry => entry.Id != _own.Id);
@@ -167,13 +170,12 @@ internal sealed partial class ClusterBootstrap
 
     /// <summary>
     /// Whether the group has begun without this empty founder. A silo that has lost its disk takes itself for a founder
-    /// if no member with data answers at its start.
+    /// if no member with data answers at its start. So does a new silo, if the single founder that it should join does
+    /// not answer.
     /// </summary>
     public async Task<bool> IsTakenAsync(string name, ulong incarnation, CancellationToken cancelled) =>
         (await Ports.AskAsync(Others, cancelled)).Any(one => one.Member is { } other && other.Name == name
-            && (other.HasRetired(_own.Id)
-                || (!other.IsEmpty && (_own.Id == Ids[0] || HasOtherFounders(other)))
-                || other.Incarnations.GetValueOrDefault(_own.Id, incarnation) != incarnation));
+            && (Settings.ReplaceLostMember ? HasBegunWithout(other, incarnation) : Grows(other)));
 
     // Empty without a fixed port for clients.
     private string ClientsText
@@ -293,6 +295,14 @@ internal sealed partial class ClusterBootstrap
 
         return answers.All(one => one.Member is not { } other || (other.IsEmpty && !other.HasUsed(_own.Id)));
     }
+
+    private bool HasBegunWithout(MemberDescription other, ulong incarnation) => other.HasRetired(_own.Id)
+        || (!other.IsEmpty && (_own.Id == Ids[0] || HasOtherFounders(other)))
+        || other.Incarnations.GetValueOrDefault(_own.Id, incarnation) != incarnation;
+
+    // A member with data has been restarted with this silo's list, so that its group can grow.
+    private bool Grows(MemberDescription other) =>
+        !other.IsEmpty && HasOtherFounders(other) && other.List == _list.ToString();
 
     private bool HasOtherFounders(MemberDescription other) =>
         other.Founders.Length > 0 && !other.Founders.Order().SequenceEqual(Ids);

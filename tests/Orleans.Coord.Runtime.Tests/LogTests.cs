@@ -126,6 +126,20 @@ public sealed class LogTests : IDisposable
     }
 
     [Fact]
+    public async Task A_slow_store_is_not_blamed_on_a_disk()
+    {
+        var meters = new SiloMeters();
+        var oversight = new Oversight(_log, meters, "/coord", () => [], _time) { IsInStore = true };
+        Wal.ISyncMeter sync = meters;
+        sync.Begin();
+        await Eventually.TrueAsync(() => meters.SyncUnderWay > Oversight.SlowSync, "a second to pass");
+        oversight.Look();
+        sync.End();
+        oversight.Look();
+        Assert.Equal([352], _log.Lines.Select(line => line.Id));
+    }
+
+    [Fact]
     public void Checks_and_warnings_go_on_after_the_clock_is_set_back()
     {
         var clock = new ShiftedClock(_time) { Days = 365 };

@@ -225,7 +225,7 @@ internal sealed partial class Health(string? state, IReadOnlyDictionary<string, 
             "The disk or the processor is too slow for the load. `coord top` shows whether it recovers.")),
         .. If(Of("packets_received") >= EnoughRequests && Of("avg_latency") > SlowMs, Warning(
             $"requests take more than {SlowMs} ms on average",
-            "The usual reason is a slow disk. Give the log a disk of its own.")),
+            "The usual reason is slow storage. Give a log on a disk a disk of its own, or check the store's load.")),
     ];
 
     private Found[] Descriptors() => If(

@@ -47,6 +47,9 @@ internal sealed partial class Oversight : IAsyncDisposable
     /// <summary>Asks the replica whose clocks are far off, and by how many milliseconds.</summary>
     public Func<Task<IReadOnlyList<(ReplicaId Member, long OffsetMs)>>>? ClocksFarOff { get; init; }
 
+    /// <summary>Whether the log is in a store, so that no disk of this machine is to blame for a slow sync.</summary>
+    public bool IsInStore { get; init; }
+
     /// <summary>Work that is due at the start and once an hour. It may wait for the disk.</summary>
     public Action? EachHour { get; init; }
 
@@ -60,7 +63,15 @@ internal sealed partial class Oversight : IAsyncDisposable
     public void Look()
     {
         TimeSpan now = Uptime;
-        LookAtDisk(now);
+        if (IsInStore)
+        {
+            LookAtStore(now);
+        }
+        else
+        {
+            LookAtDisk(now);
+        }
+
         if (now >= _nextHour && EachHour is not null)
         {
             _nextHour = now + TimeSpan.FromHours(1);
@@ -128,6 +139,17 @@ internal sealed partial class Oversight : IAsyncDisposable
         catch (Exception e) when (e is OperationCanceledException or Replication.StorageException)
         {
             // The silo is stopping, or its replica has stopped and reported the reason itself.
+        }
+    }
+
+    private void LookAtStore(TimeSpan now)
+    {
+        long longestMs = (long)Math.Max(
+            _meters.SyncUnderWay.TotalMilliseconds, _meters.TakeLongestSync().TotalMilliseconds);
+        if (longestMs >= SlowSync.TotalMilliseconds && now >= _nextSlowLine)
+        {
+            _nextSlowLine = now + _betweenSlowLines;
+            SiloLog.SlowStore(_logger, longestMs);
         }
     }
 

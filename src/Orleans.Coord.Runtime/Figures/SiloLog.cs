@@ -125,6 +125,12 @@ internal static partial class SiloLog
     public static partial void SlowSync(ILogger logger, long milliseconds, string path);
 
     [LoggerMessage(
+        352, LogLevel.Warning,
+        "The store is slow: a write of the log has waited {Milliseconds} ms, and all clients wait with it. Check the "
+        + "store's load, the network to it, and whether the application's queries fill the pool of connections")]
+    public static partial void SlowStore(ILogger logger, long milliseconds);
+
+    [LoggerMessage(
         360, LogLevel.Warning,
         "The certificate that this silo shows to {Whom} expires on {End:u}, in {Days} days. Renew it and replace its "
         + "file before then, or they will refuse to connect")]

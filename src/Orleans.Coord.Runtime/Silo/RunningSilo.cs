@@ -250,6 +250,7 @@ internal sealed class RunningSilo : IAsyncDisposable
             () => StorageFigures.Certificates(settings), TimeProvider.System)
         {
             ClocksFarOff = () => replica.AskAsync(WrongClocksToReport),
+            IsInStore = storage.Disk is RecordDisk,
             EachHour = storage.Disk is NativeDisk ? () => DirectoryOwner.KeepYoung(storage.Path) : null,
         };
         oversight.Start();

@@ -224,8 +224,9 @@ internal sealed partial class LivenessTable(
 
     [LoggerMessage(
         458, LogLevel.Warning,
-        "The silo of member {Member} does not answer Orleans at {Address}, but {Excuse}. It gets one more minute "
-        + "before it is declared dead. Check the load of both machines, and whether a firewall blocks that port")]
+        "The silo of member {Member} does not answer Orleans at {Address}, but {Excuse}. This silo waits one more "
+        + "minute before it votes against it, and the others decide for themselves. Check the load of both machines, "
+        + "and whether a firewall blocks that port")]
     private static partial void Slow(ILogger logger, ReplicaId? member, IPEndPoint address, string excuse);
 
     /// <summary>

@@ -103,6 +103,22 @@ public sealed class WrongStoreTests
         Assert.True(await StoreClusterTests.NextTokenAsync(second) > token + 1000);
     }
 
+    [Fact]
+    public async Task A_database_that_Azure_SQL_cannot_open_for_a_while_is_waited_for()
+    {
+        _store.Refuses = static _ => new SqlException();
+        await using var cluster = new StoreCluster(_store);
+        InProcessSiloHandle silo = await cluster.StartAsync();
+        await SaysAsync(silo, "Cannot open database");
+        _store.Refuses = static _ => null;
+        await ServingAsync(silo);
+    }
+
+    private sealed class SqlException() : DbException("Cannot open database requested by the login")
+    {
+        public int Number { get; } = 4060;
+    }
+
     private sealed class Denied(string state = "42501") : DbException("permission denied for table orleansstorage")
     {
         public override string SqlState => state;

@@ -319,6 +319,28 @@ def test_growing(lab):
         assert silo.ask("/healthz")[0] and compatibility.tree_of(port_of(silo)) == tree
 
 
+@only_on("redis")
+def test_redis_without_persistence(lab):
+    """a Redis without an append-only file is refused at a start, unless the user accepts that, and at no take-over"""
+    with real_stores.Redis() as redis, Cluster(redis, lab.clustering, idle=True) as cluster:
+        for _ in range(2):
+            cluster.start()
+        cluster.await_each("holding")
+        redis.ask("CONFIG", "SET", "appendonly", "no")
+        cluster.stop(cluster.owner())
+        cluster.owner()
+
+        refused = cluster.start()
+        cluster.silos.remove(refused)
+        assert refused.wait() != 0 and "appendonly yes" in refused.log.read_text()
+        cluster.start(**{"set:TemporaryData": True})
+        cluster.start(environment="Development")
+        cluster.await_each("holding")
+        redis.ask("ACL", "SETUSER", "default", "-info")
+        cluster.start()
+        cluster.await_each("holding")
+
+
 @only_on("postgres", "redis")
 def test_lost_store(lab):
     """a store that loses everything gets no owner from a silo that joins, and tokens rise after all have stopped"""

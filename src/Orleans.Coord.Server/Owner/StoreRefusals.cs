@@ -66,7 +66,7 @@ internal static class StoreRefusals
         DbException => (error.GetType().Name, PropertyOf(error, "Number")) switch
         {
             ("MySqlException", 1142 or 1370) or ("SqlException", 229) => Right,
-            ("MySqlException", 1044 or 1049) or ("SqlException", 4060 or 18456) => Login,
+            ("MySqlException", 1044 or 1049) or ("SqlException", 18456) => Login,
             ("MySqlException", 1305) or ("SqlException", 208) => Tables,
             _ => CureOf(error.InnerException),
         },
@@ -88,6 +88,8 @@ internal static class StoreRefusals
         null => null,
         DbException { SqlState: "25006" } =>
             "A pooled connection leads to a standby. If this lasts, add Connection Lifetime=5 to the connection string",
+        DbException when error.GetType().Name == "SqlException" && PropertyOf(error, "Number") is 4060 =>
+            "Azure SQL says so while it moves a database. If this lasts, check the database's name and the account",
         DbException { SqlState: "25001" or "26000" or "42P05" or "08P01" } => Bouncer,
         _ when Says(error, "Received backend message") || Says(error, "unexpected backend message") => Bouncer,
         _ => HintFor(error.InnerException),

@@ -36,11 +36,13 @@ internal static class StoreServices
                 FindStore(services, name, settings, start, loggersOf(services).CreateLogger(OwnerLog.Category)));
 
         // A wrong name fails the silo's start. From here on, grains find a replica to wait for.
-        StartStep.Add(silo, ServiceLifecycleStage.RuntimeInitialize, static (services, _) =>
+        StartStep.Add(silo, ServiceLifecycleStage.RuntimeInitialize, (services, _) =>
         {
             services.GetRequiredService<ApplicationStore>();
             services.GetRequiredService<OwnerSilo>();
-            return Task.CompletedTask;
+            return settings.TemporaryData || !DeployedFolder.IsDeployed(services)
+                ? Task.CompletedTask
+                : RedisPersistence.RequireAsync(services, name);
         });
     }
 

@@ -14,12 +14,16 @@ internal static class DeployedFolder
     private static bool IsInTest => AppDomain.CurrentDomain.GetAssemblies().Any(static assembly => _testPlatforms.Any(
         name => assembly.FullName?.StartsWith(name, StringComparison.Ordinal) == true));
 
+    /// <summary>Whether the application runs neither in development nor in a test.</summary>
+    public static bool IsDeployed(IServiceProvider services) =>
+        !services.GetRequiredService<IHostEnvironment>().IsDevelopment() && !IsInTest;
+
     /// <exception cref="CoordServerException">Each deployment would lose the member's data.</exception>
     public static Task RequireAsync(IServiceProvider services, CoordSettings settings) =>
-        services.GetRequiredService<IHostEnvironment>() is var environment && !environment.IsDevelopment()
-        && LastingFolder.WhyLost(settings) is { } why && !IsInTest
+        IsDeployed(services) && LastingFolder.WhyLost(settings) is { } why
             ? throw new CoordServerException(
-                $"{why} The environment is {environment.EnvironmentName}. If the data may be lost, set "
-                + "DOTNET_ENVIRONMENT=Development, or CoordClusterOptions.Settings[\"TemporaryData\"] to true.")
+                $"{why} The environment is {services.GetRequiredService<IHostEnvironment>().EnvironmentName}. If the "
+                + "data may be lost, set DOTNET_ENVIRONMENT=Development, or "
+                + "CoordClusterOptions.Settings[\"TemporaryData\"] to true.")
             : Task.CompletedTask;
 }

@@ -79,8 +79,13 @@ internal sealed class GrainRecordStore(IGrainStorage storage, string grainType, 
         }
     }
 
-    // Callers wait, as they do for a disk. What they wait for must not need their thread's scheduler.
-    private static T Wait<T>(Func<Task<T>> work) => Task.Run(work).GetAwaiter().GetResult();
+    // Callers wait, as they do for a disk. What they wait for must not need their thread's scheduler. The log's own
+    // threads have none, so a commit is sent without a switch to the thread pool.
+    private static T Wait<T>(Func<Task<T>> work)
+    {
+        bool isFree = TaskScheduler.Current == TaskScheduler.Default && SynchronizationContext.Current is null;
+        return (isFree ? work() : Task.Run(work)).GetAwaiter().GetResult();
+    }
 
     private static async Task<T> AnswerAsync<T>(Task<T> call, TimeSpan limit)
     {

@@ -13,7 +13,9 @@ internal static class PackedRecord
     private const int LengthAt = EpochAt + sizeof(long);
     private const int ContentAt = LengthAt + sizeof(int);
     private const int MostBytes = 64 << 20;
-    private const int Quality = 5;
+
+    // Each commit waits for this. Quality 5 takes three times as long, and saves a sixth of the bytes at most.
+    private const int Quality = 2;
     private const int WindowBits = 16;
 
     // A head of the first format begins with the same letters and a 1. So an older release knows this for a newer one.

@@ -13,6 +13,14 @@ public sealed class StoreTests
         Assert.InRange(outcomes.Sum(outcome => outcome.Figures.Entries), Seeds * 20, int.MaxValue);
     }
 
+    [Theory]
+    [InlineData(848)]
+    public void A_seed_that_once_failed_is_clean(ulong seed)
+    {
+        SimOutcome outcome = SimRun.Once(seed, store: true);
+        Assert.True(outcome.Failure is null, outcome.Failure);
+    }
+
     [Fact]
     public void An_owner_that_answers_pings_without_a_write_gives_a_lock_two_holders() => Assert.Contains(
         Enumerable.Range(1, Seeds).Select(seed => SimRun.Once((ulong)seed, PlantedBug.PingWithoutQuorum, store: true)),

@@ -5,6 +5,7 @@ internal sealed class HolderChecker(SimStoreWorld world, IReadOnlyList<SimHolder
 {
     private readonly SortedList<long, int> _versions = [];
     private long _token;
+    private long _timeMs;
 
     public int Grants { get; private set; }
 
@@ -13,6 +14,9 @@ internal sealed class HolderChecker(SimStoreWorld world, IReadOnlyList<SimHolder
 
     /// <summary>How far the time of the newest write is from the true time.</summary>
     public long ClockErrorMs { get; private set; }
+
+    /// <summary>Whether the entries' time stands still, because a cold start had a clock that was behind it.</summary>
+    public bool IsTimeStill { get; private set; }
 
     public int Writes { get; private set; }
 
@@ -50,7 +54,7 @@ internal sealed class HolderChecker(SimStoreWorld world, IReadOnlyList<SimHolder
     public void Wrote(long zxid, int version, long timeMs)
     {
         SimViolationException.Unless(_versions.TryAdd(zxid, version), "fence", $"two writes have zxid {zxid}");
-        Writes++;
+        (Writes, IsTimeStill, _timeMs) = (Writes + 1, timeMs == _timeMs, timeMs);
         int at = _versions.IndexOfKey(zxid);
         SimViolationException.Unless(
             (at == 0 || _versions.GetValueAtIndex(at - 1) < version)

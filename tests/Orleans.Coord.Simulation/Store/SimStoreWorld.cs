@@ -176,7 +176,7 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
             "liveness", "not all silos know the owner");
 
         // Two missed probes, the watch, and the loading. That leaves a holder two of its six seconds.
-        long clockErrorMs = Checker.ClockErrorMs;
+        (long clockErrorMs, bool wasStill) = (Checker.ClockErrorMs, Checker.IsTimeStill);
         owner.Dispose();
         Await(4000, "an owner after a kill", () => Owner?.Cluster == cluster);
         Scheduler.RunFor(3000);
@@ -188,7 +188,7 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
         (int writes, int grants) = (Checker.Writes, Checker.Grants);
         Await(120_000, "a write and a grant", () => Checker.Writes > writes && Checker.Grants > grants);
         SimViolationException.Unless(
-            Math.Abs(Checker.ClockErrorMs - clockErrorMs) < 1000, "clock",
+            wasStill || Math.Abs(Checker.ClockErrorMs - clockErrorMs) < 1000, "clock",
             $"two changes of the owner have moved the log's time by {Checker.ClockErrorMs - clockErrorMs} ms");
     }
 

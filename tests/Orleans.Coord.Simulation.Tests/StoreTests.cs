@@ -15,6 +15,7 @@ public sealed class StoreTests
 
     [Theory]
     [InlineData(848)]
+    [InlineData(1444)]
     public void A_seed_that_once_failed_is_clean(ulong seed)
     {
         SimOutcome outcome = SimRun.Once(seed, store: true);

@@ -23,6 +23,7 @@ import zkwire
 
 # What users of the main branch had before this version. Another one: COORD_PREVIOUS=COMMIT.
 PREVIOUS = os.environ.get("COORD_PREVIOUS", "c34ebf0d")
+PREVIOUS_LEVEL = 15
 
 
 class Cluster(membership.Group):
@@ -224,6 +225,21 @@ def test_owner():
             cluster.settle()
         cluster.wait(lambda: any(map(has_raised_level, cluster.silos)), "the feature level to rise")
         cluster.settle()
+        return f"from {PREVIOUS}: {cluster.check()}"
+
+
+def test_owner_way_back():
+    """owners of both versions are killed in turn at the old feature level, and no write is lost"""
+    programs = [program_of(PREVIOUS, "tests/Orleans.Coord.Chaos.Store", "ChaosStore")[1], store_cluster.PROGRAM]
+    servers.build(programs[1])
+    port = servers.free_port()
+    with real_stores.Redis() as store, real_stores.Redis() as clustering, \
+            store_cluster.Cluster(store, clustering, **{"set:FeatureLevel": PREVIOUS_LEVEL}) as cluster:
+        for program in programs * 2:
+            store_cluster.PROGRAM = program
+            silo = cluster.start(port=port)
+            cluster.await_each("by-session", "holding")
+            cluster.kill(silo)
         return f"from {PREVIOUS}: {cluster.check()}"
 
 

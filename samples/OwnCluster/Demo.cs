@@ -17,8 +17,10 @@ internal static class Demo
         await File.WriteAllTextAsync(key, Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
         string[] members = FreeAddresses(3);
         string[] cluster = ["--members", string.Join(',', members), "--key", key];
+        // The temporary folder may be in memory, which a silo accepts only in development.
+        string[] common = ["silo", .. cluster, "--environment", "Development"];
         Process[] silos = [.. members.Select((address, index) => Start(
-            ["silo", .. cluster, "--address", address, "--data", Path.Combine(folder.FullName, $"{index + 1}")]))];
+            [.. common, "--address", address, "--data", Path.Combine(folder.FullName, $"{index + 1}")]))];
         try
         {
             await Task.WhenAll(silos.Select(static silo => AwaitLineAsync(silo, "ready")));

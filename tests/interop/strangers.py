@@ -151,8 +151,8 @@ def test_folders():
 
         # An application refuses them on the loopback too, unless it runs for a developer.
         alone = (SAMPLE, "silo", "--members", "127.0.0.1", "--key", site.key, "--data")
-        a.start(*alone, layer / "alone").await_refusal("container's own layer.*DOTNET_ENVIRONMENT=Development")
-        for more in ([layer / "alone", "--environment=Development"], [site.folder / "lasting"]):
+        a.start(*alone, layer / "alone", "--environment=Production").await_refusal("own layer.*=Development")
+        for more in ([layer / "alone", "--environment=Development"], [site.folder / "usual"]):
             a.start(*alone, *more).await_ready()
             a.stop()
 

@@ -3,8 +3,11 @@
 import argparse
 import contextlib
 import inspect
+import os
 import signal
+import subprocess
 import sys
+import tempfile
 import threading
 import time
 import traceback
@@ -12,6 +15,11 @@ import unittest
 
 import servers
 import zkwire
+
+# Applications keep their data in temporary folders here. If those do not last, a silo starts only in development.
+if subprocess.run(["stat", "--file-system", "--format=%T", tempfile.gettempdir()], capture_output=True,
+                  text=True).stdout.strip() in ("tmpfs", "ramfs", "overlayfs"):
+    os.environ.setdefault("DOTNET_ENVIRONMENT", "Development")
 
 
 class Report:

@@ -1,4 +1,6 @@
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using Orleans.Coord.Server;
 using Orleans.TestingHost;
 
 namespace Application.Tests;
@@ -50,6 +52,24 @@ public sealed class OwnReplicaTests
 
         // The last calls of the old connection may come late.
         Assert.InRange(_sessionCalls - before, 0, 10);
+    }
+
+    [Fact]
+    public async Task A_member_and_a_further_silo_with_sessions_stop_without_an_error_in_the_log()
+    {
+        using var log = new CollectedLog();
+        await using var cluster = new OwnCluster();
+        IHost[] silos = [await StartAsync(cluster.Member), await StartAsync(cluster.Further)];
+        foreach (IHost silo in Enumerable.Reverse(silos))
+        {
+            await silo.Services.GetRequiredService<CoordDataSource>().CreateLock($"/{Guid.NewGuid()}").AcquireAsync();
+            await cluster.StopAsync(silo).Soon();
+        }
+
+        Assert.Empty(log.Entries.Where(static one => one.Level >= LogLevel.Error).Select(static one => one.Text));
+
+        Task<IHost> StartAsync(Action<CoordClusterOptions> role) =>
+            cluster.StartAsync(silo => silo.UseCoordCluster(role).Services.AddSingleton<ILoggerFactory>(log));
     }
 
     private static async Task RequireNoRightsAsync(CoordClient session, string path)

@@ -74,6 +74,9 @@ internal sealed partial class ApplicationStart(
                 ? EnsembleKey.Parse(await Tables.KeyAsync(connection, plan.Name))
                 : plan.Key;
             await turn.CommitAsync();
+
+            // This connection may be older than the tables.
+            await RecordTable.PrepareAsync(connection);
             return key;
         });
         try

@@ -51,6 +51,7 @@ public static class CoordPostgresExtensions
                 .AddHostedService(static services => services.GetRequiredService<ApplicationStart>())
                 .AddKeyedSingleton<IGrainStorage>(IClusterDatabase.ProviderName, new RecordTable(database, plan.Name));
             builder.UseOrleans(silo => AddSilo(silo, plan, options));
+            builder.Services.AddHostedService<FirstOwner>();
         }
         catch (StartupException e)
         {

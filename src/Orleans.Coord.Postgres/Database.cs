@@ -28,7 +28,7 @@ internal sealed class Database : IDisposable
             Hosts = parts.Host?.Split(',') ?? throw new ArgumentException("It names no Host.");
             Name = $"{parts.Host}:{parts.Port}/{parts.Database ?? parts.Username}/{parts.SearchPath}".TrimEnd('/');
             Tune(parts);
-            _builder.UsePhysicalConnectionInitializer(static _ => { }, PrepareAsync);
+            _builder.UsePhysicalConnectionInitializer(static _ => { }, RecordTable.PrepareAsync);
             configure?.Invoke(_builder);
             _pool = _builder.Build();
         }
@@ -134,19 +134,8 @@ internal sealed class Database : IDisposable
         // PgBouncer in transaction mode would pass the reset on to another client's session.
         parts.NoResetOnClose = true;
 
-        // With these two, Npgsql uses what PrepareAsync has prepared, and prepares nothing by itself.
+        // With these two, Npgsql uses what RecordTable has prepared, and prepares nothing by itself.
         (parts.MaxAutoPrepare, parts.AutoPrepareMinUsages) = (1, int.MaxValue);
         parts.TargetSessionAttributes = parts.Host!.Contains(',') ? "primary" : null;
-    }
-
-    // PostgreSQL takes longer to plan the write of the head than to run it. A pooler may give each statement to
-    // another session, which does not know what was prepared. It shows itself by announcing a process id of its own.
-    private static async Task PrepareAsync(NpgsqlConnection connection)
-    {
-        if (await AskAsync(connection, "SELECT pg_backend_pid() WHERE to_regclass('coord_record') IS NOT NULL")
-            is int process && process == connection.ProcessID)
-        {
-            await RecordTable.PrepareAsync(connection);
-        }
     }
 }

@@ -33,9 +33,17 @@ internal sealed class RecordTable(Database database, string serviceId) : IGrainS
 
     private const string Delete = $"DELETE FROM coord_record WHERE {Row} AND version = $4";
 
-    /// <summary>Plans the statement of each commit once for a connection.</summary>
+    /// <summary>Plans the statement of each commit once for a connection. That takes longer than to run it.</summary>
     public static async Task PrepareAsync(NpgsqlConnection connection)
     {
+        // A pooler may give each statement to another session, which does not know what was prepared. It shows itself
+        // by announcing a process id of its own.
+        const string Process = "SELECT pg_backend_pid() WHERE to_regclass('coord_record') IS NOT NULL";
+        if (await Database.AskAsync(connection, Process) is not int id || id != connection.ProcessID)
+        {
+            return;
+        }
+
         await using NpgsqlCommand update = Database.Command(connection, Update, "", 0L, "", Array.Empty<byte>(), 0, 0);
         await update.PrepareAsync();
     }

@@ -86,11 +86,12 @@ public sealed class AddCoordPostgresTests(SharedServer shared) : IClassFixture<S
     }
 
     [PostgresFact]
-    public async Task In_development_a_replica_is_on_the_loopback_and_has_no_key()
+    public async Task In_development_a_replica_is_on_the_loopback_has_no_key_and_serves_once_it_has_started()
     {
         string database = await shared.Server.NewDatabaseAsync();
         await using Replica replica = await Replica.StartAsync(database);
 
+        Assert.True(replica.Services.GetRequiredService<CoordSilo>().Serving.IsCompletedSuccessfully);
         Assert.Equal("127.0.0.1 0", await AskAsync(database, "SELECT address || ' ' || gateway_port FROM coord_silo"));
         Assert.Equal(0L, await AskAsync(database, "SELECT count(*) FROM coord_record WHERE state_name = 'coord.key'"));
     }

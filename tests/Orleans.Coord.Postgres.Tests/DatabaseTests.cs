@@ -19,7 +19,7 @@ public sealed class DatabaseTests(SharedServer shared) : IClassFixture<SharedSer
             await records.ReadAsync("head");
         }
 
-        // The pool gives out the connection that came back last, and one call at a time needs only that one.
+        // With one call at a time, the pool has one connection.
         Assert.Equal("UPDATE 20", await database.RunAsync(static connection => Database.AskAsync(
             connection,
             "SELECT string_agg(left(statement, 7) || generic_plans + custom_plans, ',') FROM pg_prepared_statements")));

@@ -22,7 +22,7 @@ internal static partial class StartWarnings
         }
 
         Authentication.Warn(log, settings);
-        if (settings.UsableConnections < settings.MaxConnections)
+        if (silo.Environment.HasGateway && settings.UsableConnections < settings.MaxConnections)
         {
             SiloLog.FewFiles(log, settings.UsableConnections, settings.MaxConnections);
         }

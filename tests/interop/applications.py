@@ -12,6 +12,7 @@ import urllib.request
 from pathlib import Path
 
 import packages
+import postgres
 import samples
 import servers
 import suite
@@ -32,7 +33,8 @@ def main():
         folder = Path(text)
         for framework in [options.framework] if options.framework else FRAMEWORKS:
             suite.run_tests(Titled(report, framework), options.match,
-                            [test_template, test_console, test_worker, test_web, test_silo, test_killed_silo],
+                            [test_template, test_web_template, test_console, test_worker, test_web, test_silo,
+                             test_killed_silo],
                             folder / framework, framework)
         suite.run_tests(report, options.match, [test_native, test_app_host], folder)
     sys.exit(report.finish())
@@ -116,15 +118,30 @@ def hurt(server, goes_on):
 
 def test_template(folder, framework):
     """dotnet new coord-worker makes a solution that builds, and whose tests pass with a server in their process"""
+    from_template(folder, framework, "coord-worker", "Billing")
+
+
+def test_web_template(folder, framework):
+    """dotnet new coord-web makes a solution whose test needs no database, and whose program serves with one"""
+    from_template(folder, framework, "coord-web", "Shop")
+    port = servers.free_port()
+    with postgres.Postgres() as database, Application(
+            folder / "Shop" / "Shop", "--urls", f"http://127.0.0.1:{port}", ASPNETCORE_ENVIRONMENT="Development",
+            ConnectionStrings__db=database.setting().partition("=")[2]) as program:
+        suite.eventually(lambda: get(port, "/health") == "Healthy", "a healthy application", program.patience)
+        assert "fencingToken" in get(port, "/orders/7/pay", data=b"") and "<html" in get(port, "/coord/")
+
+
+def from_template(folder, framework, template, name):
     folder.mkdir(exist_ok=True)
     dotnet(folder, "new", "install", f"Orleans.Coord.Templates::{packages.version()}", "--force",
            "--add-source", str(packages.PACKAGES))
-    dotnet(folder, "new", "coord-worker", "-o", "Billing", "--framework", framework)
-    publish(folder / "Billing" / "Billing", framework)
+    dotnet(folder, "new", template, "-o", name, "--framework", framework)
+    publish(folder / name / name, framework)
     command = ["test", "--nologo", "-nodeReuse:false"]
     if framework != FRAMEWORKS[-1]:
-        command += ["--", f"RunConfiguration.DotNetHostPath={older_runtime(folder / 'Billing', framework)}"]
-    answer = dotnet(folder / "Billing", *command)
+        command += ["--", f"RunConfiguration.DotNetHostPath={older_runtime(folder / name, framework)}"]
+    answer = dotnet(folder / name, *command)
     assert "Passed!" in answer or "succeeded: 1" in answer, answer
 
 
@@ -227,10 +244,10 @@ def test_app_host(folder):
         host.stop()
 
 
-def get(port, path):
+def get(port, path, data=None):
     """A page's text, also of an error page; None without an answer."""
     try:
-        with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", timeout=10) as answer:
+        with urllib.request.urlopen(f"http://127.0.0.1:{port}{path}", data, timeout=10) as answer:
             return answer.read().decode()
     except urllib.error.HTTPError as error:
         return error.read().decode()

@@ -6,7 +6,10 @@ using Kahuna;
 using Kahuna.Shared.Locks;
 using Medallion.Threading.Postgres;
 using Medallion.Threading.Redis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
+using Npgsql;
 using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
 using StackExchange.Redis;
@@ -31,6 +34,9 @@ internal static class Locks
     {
         "coord" => CoordAsync(address, inBackground: false),
         "coord-background" => CoordAsync(address, inBackground: true),
+        "replica" => ReplicaAsync(address),
+        "floor" => FloorAsync(address),
+        "orleans" => OrleansAsync(),
         "postgres" => Task.FromResult(Postgres(address)),
         "redis" => RedisAsync(address),
         "etcd" => Task.FromResult(Etcd(address)),
@@ -46,6 +52,45 @@ internal static class Locks
             var mutex = new CoordLock(client, "/" + name, new() { ReleaseInBackground = inBackground });
             return async () => await mutex.AcquireAsync().ConfigureAwait(false);
         });
+    }
+
+    // This process is a replica, with the key and the TLS that it has in production.
+    private static async Task<Func<Task<Contender>>> ReplicaAsync(string database)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.AddCoordPostgres(database, static coord => coord.Address = "127.0.0.1");
+        IHost host = builder.Build();
+        await host.StartAsync().ConfigureAwait(false);
+        var coord = host.Services.GetRequiredService<CoordDataSource>();
+        return Alike(name =>
+        {
+            CoordLock mutex = coord.CreateLock("/" + name);
+            return async () => await mutex.AcquireAsync().ConfigureAwait(false);
+        });
+    }
+
+    // No lock: it shows how long a silo takes to start without us.
+    private static async Task<Func<Task<Contender>>> OrleansAsync()
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.UseOrleans(static silo => silo.UseLocalhostClustering(gatewayPort: 0)
+            // Orleans would find our grains beside this program.
+            .Services.PostConfigure<Configuration.GrainTypeOptions>(static types => types.Classes.RemoveWhere(
+                static type => type.FullName!.StartsWith("Orleans.Coord", StringComparison.Ordinal))));
+        IHost host = builder.Build();
+        await host.StartAsync().ConfigureAwait(false);
+        return Alike(_ => () => new((IAsyncDisposable)host));
+    }
+
+    // The least that a durable lock in PostgreSQL costs: two conditional updates of one small row.
+    private static async Task<Func<Task<Contender>>> FloorAsync(string address)
+    {
+        var database = NpgsqlDataSource.Create($"{address};Max Auto Prepare=4;No Reset On Close=true");
+        await using NpgsqlCommand create = database.CreateCommand(
+            "DROP TABLE IF EXISTS floor; CREATE TABLE floor (name text PRIMARY KEY, held boolean); "
+            + "INSERT INTO floor SELECT 'own' || n, false FROM generate_series(0, 63) AS n");
+        await create.ExecuteNonQueryAsync().ConfigureAwait(false);
+        return Alike(name => new FloorHandle(database, name).AcquireAsync);
     }
 
     private static Func<Task<Contender>> Postgres(string address) => Alike(name =>
@@ -131,6 +176,29 @@ internal static class Locks
             LockResponseType.Busy or LockResponseType.MustRetry or LockResponseType.WaitingForReplication => false,
             _ => throw new InvalidOperationException($"Kahuna answered {answer}"),
         };
+    }
+
+    private sealed class FloorHandle(NpgsqlDataSource database, string name) : IAsyncDisposable
+    {
+        public async ValueTask<IAsyncDisposable> AcquireAsync()
+        {
+            await SetAsync(held: true).ConfigureAwait(false);
+            return this;
+        }
+
+        public ValueTask DisposeAsync() => SetAsync(held: false);
+
+        private async ValueTask SetAsync(bool held)
+        {
+            await using NpgsqlCommand update =
+                database.CreateCommand("UPDATE floor SET held = $2 WHERE name = $1 AND held <> $2");
+            update.Parameters.AddWithValue(name);
+            update.Parameters.AddWithValue(held);
+            if (await update.ExecuteNonQueryAsync().ConfigureAwait(false) != 1)
+            {
+                throw new InvalidOperationException($"The row {name} was not as its caller had left it");
+            }
+        }
     }
 
     private sealed class EtcdHandle(EtcdClient client, ByteString key) : IAsyncDisposable

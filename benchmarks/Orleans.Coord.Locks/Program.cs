@@ -12,7 +12,8 @@ if (args is not ([_, _, "hold", _] or [_, _, "own" or "new" or "shared", _, _]))
         usage: Orleans.Coord.Locks KIND ADDRESS own|new|shared CONTENDERS HOLD_MS
                Orleans.Coord.Locks KIND ADDRESS hold NAME                         until the process is killed
         Each contender has a name of its own, or takes a new name each time, or all share one name.
-        KIND is coord, coord-background, postgres, redis, etcd, or kahuna, whose ADDRESS is a folder.
+        KIND is coord, coord-background, replica, postgres, redis, etcd, or kahuna, whose ADDRESS is a folder.
+        floor is for one caller with its own name. orleans only starts a silo.
         """);
     return 2;
 }

@@ -74,6 +74,7 @@ SUITES = {
     "memory": ("memory.py", "memory", 40),
     "grid": ("grid.py", "cluster", 20),
     "conformance-orleans": ("conformance", "clients", 20, "--orleans"),
+    "readme": ("readme.py", "packages", 30),
     "packages": ("packages.py", "packages", 20),
     "applications": ("applications.py", "packages", 60),
     "compatibility": ("compatibility.py", "operations", 20),
@@ -150,7 +151,7 @@ ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "p
                      "namespaces", "applications", "holders", "liveness", "namespaces-applications", "promises"}
 # These judge how long a recovery takes, or how resources grow.
 TRIALS = {"chaos-coord", "chaos-app", "chaos-store", "soak", "idle-store"}
-ALONE |= TRIALS | {"stores", "kubernetes-applications"}
+ALONE |= TRIALS | {"readme", "stores", "kubernetes-applications"}
 # Also without `--long`: beside other suites, its silos would spend the minute on their starts.
 ALWAYS_ALONE = {"chaos-minute"}
 # Only with `--long`, or when named.
@@ -163,6 +164,7 @@ LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "
              "namespace-health-application", "tenant-churn",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
              "lockouts", "liveness", "many-namespaces", "replacing", "strangers"}
+LONG_ONLY.add("readme")
 LONG_ONLY |= TRIALS | {"power-cut", "application-backup", "kubernetes-applications", "stateful-web", "moving-in"}
 # What `--long` adds.
 LONGER = {
@@ -208,6 +210,7 @@ NEEDS = {
     "liveness.py": ("iproute2", "nftables"),
     "lockouts.py": ("iproute2", "nftables"),
     "many_namespaces.py": ("iproute2",),
+    "readme.py": ("iproute2", "nftables", "postgresql"),
     "strangers.py": ("iproute2", "postgresql"),
     "namespace_operations.py": (*KAZOO, "prometheus", "chromium"),
     "kazoo_suite.py": ("python3-kazoo", "python3-pytest", "python3-mock", "python3-objgraph"),
@@ -228,7 +231,7 @@ NEEDS = {
     "dashboard.py": ("zookeeper", "chromium"),
     "supporting.py": ("chromium", "nginx"),
     "steering.py": ("chromium", "prometheus", "python3-kazoo", "redis-server"),
-    "applications.py": ("python3-kazoo", "gcc"),
+    "applications.py": ("python3-kazoo", "gcc", "postgresql"),
     "others.py": ("libcurator-recipes-java", "default-jdk-headless"),
     "disks.py": ("strace",),
     "lease_model.py": ("spin", "gcc", "libc6-dev"),

@@ -10,6 +10,8 @@
 - name: Develop
   expanded: true
   items:
+    - name: With PostgreSQL
+      href: POSTGRES.md
     - name: The .NET guide
       href: DOTNET.md
     - name: Recipes

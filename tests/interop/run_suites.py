@@ -53,6 +53,7 @@ SUITES = {
     "samples": ("samples.py", "clients", 20),
     "votes": ("votes.py", "cluster", 60),
     "duties": ("duties.py", "cluster", 60),
+    "mixed-work": ("mixed_work.py", "operations", 30),
     "membership": ("membership.py", "operations", 20),
     "ensemble": ("ensemble.py", "faults", 20),
     "dotnet-orleans": ("dotnet_client.py", "clients", 20, "--orleans"),
@@ -163,7 +164,7 @@ LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "
              "namespace-health", "tenants", "tenants-applications", "namespaces-applications",
              "namespace-health-application", "tenant-churn",
              "own-cluster", "namespaces", "namespace-operations", "kazoo-namespace", "chaos-proxies",
-             "lockouts", "liveness", "many-namespaces", "replacing", "strangers"}
+             "lockouts", "liveness", "many-namespaces", "replacing", "strangers", "mixed-work"}
 LONG_ONLY.add("readme")
 LONG_ONLY |= TRIALS | {"power-cut", "application-backup", "kubernetes-applications", "stateful-web", "moving-in"}
 # What `--long` adds.

@@ -36,34 +36,33 @@ public sealed class SingletonStartTests : IAsyncLifetime
     [Fact]
     public async Task Another_application_with_the_same_name_is_refused_unless_it_shares_the_work()
     {
-        IHost shop = await StartAsync(static silo => silo.AddCoordSingleton<PollerGrain>(), "Shop");
+        IHost shop = await StartAsAsync("Shop");
         await _witness.SharesAsync(1);
 
         // On a busy machine the answer may come after the start, and stops the application then.
-        Exception? refusal = await Record.ExceptionAsync(
-            () => StartAsync(static silo => silo.AddCoordSingleton<PollerGrain>(), "Billing"));
+        Exception? refusal = await Record.ExceptionAsync(() => StartAsAsync("Billing"));
         await Eventually.TrueAsync(() => refusal is not null || _silos.Log.Count(651) > 0, "it is refused");
         Assert.Matches("'Shop'.*'Billing'.*Application", $"{refusal}{string.Concat(_silos.Log.Lines)}");
 
-        await StartAsync(
-            static silo => silo.AddCoordSingleton<PollerGrain>("0", static options => options.Application = "Shop"),
-            "Billing");
+        await StartAsAsync("Shop");
         await _silos.StopAsync(shop);
         await Eventually.TrueAsync(() => _witness.Runs == 2, "the application that shares it takes over");
+
+        Task<IHost> StartAsAsync(string application) =>
+            StartAsync(silo => silo.AddCoordSingleton<PollerGrain>("0", options => options.Application = application));
     }
 
-    [Fact]
-    public async Task Programs_with_one_service_id_are_one_application()
+    [Theory]
+    [InlineData("shop")]
+    [InlineData("default")]
+    public async Task An_application_is_known_by_its_service_id_or_else_by_its_program(string service)
     {
-        foreach (string program in new[] { "Web", "Worker" })
-        {
-            IHost host = await StartAsync(
-                static silo => silo.AddCoordSingleton<PollerGrain>()
-                    .Configure<ClusterOptions>(static options => options.ServiceId = "shop"),
-                program);
-            await _witness.SharesAsync(1);
-            await _silos.StopAsync(host);
-        }
+        IHost host = await StartAsync(silo => silo.AddCoordSingleton<PollerGrain>().Services
+            .PostConfigure<ClusterOptions>(options => options.ServiceId = service));
+        await _witness.SharesAsync(1);
+        ZnodeData record = await host.Services.GetRequiredService<CoordDataSource>().Current
+            .GetAsync($"/orleans/{service}/singletons/classes/poller");
+        Assert.Equal(service == "shop" ? service : AppDomain.CurrentDomain.FriendlyName, record.GetText());
     }
 
     [Fact]
@@ -111,8 +110,7 @@ public sealed class SingletonStartTests : IAsyncLifetime
         return silo.UseLocalhostClustering(OwnCluster.FreePort(), 0, clusterId: $"cluster-{Guid.NewGuid():N}");
     }
 
-    private Task<IHost> StartAsync(Action<ISiloBuilder> add, string application = "Shop") =>
-        _silos.StartAsync(silo => add(Configure(silo)), $"--applicationName={application}");
+    private Task<IHost> StartAsync(Action<ISiloBuilder> add) => _silos.StartAsync(silo => add(Configure(silo)));
 
     private sealed class SlowStart : IHostedLifecycleService
     {

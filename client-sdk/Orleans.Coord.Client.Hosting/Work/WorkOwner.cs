@@ -1,6 +1,4 @@
 using System.Text;
-using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace Orleans.Coord.Client.Hosting;
 
@@ -10,11 +8,11 @@ namespace Orleans.Coord.Client.Hosting;
 /// </summary>
 internal static class WorkOwner
 {
-    /// <summary>The id of an application whose work names no other.</summary>
-    public static string ApplicationOf(IServiceProvider services) =>
-        services.GetService<IHostEnvironment>()?.ApplicationName is { Length: > 0 } name
-            ? name
-            : AppDomain.CurrentDomain.FriendlyName;
+    /// <summary>
+    /// The id of an application whose work names no other. The host's <c>ApplicationName</c> is the same by default,
+    /// but Orleans' test cluster gives each silo another.
+    /// </summary>
+    public static string Program => AppDomain.CurrentDomain.FriendlyName;
 
     /// <summary>Gives the work to the application, unless another has it. Returns the id of its owner.</summary>
     public static async Task<string> ClaimAsync(

@@ -54,7 +54,7 @@ internal sealed class SingletonKeeper : ILifecycleParticipant<ISiloLifecycle>, I
 
         // Applications that have not named their service all have one of Orleans' two defaults.
         string application = cluster.ServiceId is ClusterOptions.DefaultServiceId or "dev"
-            ? WorkOwner.ApplicationOf(services)
+            ? WorkOwner.Program
             : cluster.ServiceId;
         _classes = added.GroupBy(static one => one.Class)
             .Select(calls => Checked([.. calls], types.GetGrainType(calls.Key).ToString()!, application, services))

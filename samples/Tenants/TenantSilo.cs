@@ -14,8 +14,8 @@ internal static class TenantSilo
         builder.Logging.SetMinimumLevel(LogLevel.Warning)
             .AddConsole(static console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         ConfigurationManager given = builder.Configuration;
-        builder.Services.AddSingleton<Invoices>();
-        return builder.UseOrleans(silo => silo.UseCoordCluster(cluster =>
+        builder.Services.AddSingleton<Invoices>().AddSingleton<TenantWork>().AddCoordJobByKey<Report>(Report.Name);
+        return builder.UseOrleans(silo => silo.AddCoordSingletonByKey<Poller>().UseCoordCluster(cluster =>
         {
             cluster.Members = given["members"] ?? "";
             cluster.KeyFile = given["key"];

@@ -345,11 +345,13 @@ def test_starting_silos(make_silos):
 
 
 def test_sample():
-    """the sample's three silos bill two tenants, and go on without the first silo"""
+    """the sample's three silos bill and serve two tenants, and go on without the first silo"""
     done = subprocess.run(["dotnet", SAMPLE], capture_output=True, text=True, timeout=servers.START_DEADLINE)
     assert done.returncode == 0 and done.stdout.splitlines() == [
         "acme, on silos 1,2,3: invoices 1,2,3", "globex, on silos 1,2,3: invoices 1,2,3", "the first silo has stopped",
-        "acme: invoice 4", "globex: invoice 4"], done.stdout + done.stderr[-3000:]
+        "acme: invoice 4", "acme: its poller and its report went on, and are removed now",
+        "globex: invoice 4", "globex: its poller and its report went on, and are removed now",
+    ], done.stdout + done.stderr[-3000:]
 
 
 @contextlib.contextmanager

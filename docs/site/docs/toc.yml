@@ -63,6 +63,8 @@
       href: GRAIN-STORAGE.md
     - name: The grid
       href: GRID.md
+    - name: Tenants
+      href: TENANTS.md
 - name: Operate
   expanded: true
   items:

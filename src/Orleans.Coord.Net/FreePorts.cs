@@ -79,7 +79,7 @@ internal static class FreePorts
     /// <exception cref="SocketException">Another listener has this port.</exception>
     public static void RequireUnshared(IPEndPoint endPoint)
     {
-        if (!OperatingSystem.IsLinux() && Listeners().Any(other => Overlap(endPoint, other)))
+        if (endPoint.Port != 0 && !OperatingSystem.IsLinux() && Listeners().Any(other => Overlap(endPoint, other)))
         {
             throw new SocketException((int)SocketError.AddressAlreadyInUse);
         }
@@ -133,7 +133,7 @@ internal static class FreePorts
     private static int FirstOfConnections()
     {
         const string range = "/proc/sys/net/ipv4/ip_local_port_range";
-        return File.Exists(range)
+        return OperatingSystem.IsLinux() && File.Exists(range)
             && int.TryParse(File.ReadAllText(range).Split('\t', ' ')[0], CultureInfo.InvariantCulture, out int first)
             ? first
             : 0;

@@ -9,9 +9,9 @@ internal sealed class CommandLineProbe
 {
     private static readonly ConcurrentBag<Socket> _bound = [];
 
-    public StringWriter Out { get; } = new();
+    public StringWriter Out { get; } = new() { NewLine = "\n" };
 
-    public StringWriter Error { get; } = new();
+    public StringWriter Error { get; } = new() { NewLine = "\n" };
 
     public Dictionary<string, string> Environment { get; } = [];
 

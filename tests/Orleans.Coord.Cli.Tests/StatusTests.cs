@@ -97,7 +97,7 @@ public sealed class StatusTests
     [Fact]
     public void The_screen_names_servers_roles_and_what_to_do()
     {
-        var writer = new StringWriter();
+        var writer = new StringWriter { NewLine = "\n" };
         var terminal = new Terminal { Out = writer, Error = writer };
         ServerStatus dead = new(new("b", 1)) { Problem = "refuses connections" };
         ServerStatus[] servers = [ServerStatus.Parse(_server, Srvr, null), dead];
@@ -115,7 +115,7 @@ public sealed class StatusTests
     [Fact]
     public void What_a_narrow_terminal_has_no_room_for_is_left_out_the_least_important_first()
     {
-        var writer = new StringWriter();
+        var writer = new StringWriter { NewLine = "\n" };
         ServerStatus[] servers = [ServerStatus.Parse(_server, Srvr, null)];
 
         new Terminal { Out = writer, Error = writer }.Rich().Write(StatusScreen.Compose(servers, null, [], width: 60));

@@ -123,7 +123,7 @@ public sealed class FailureTests
     [InlineData("MANIFEST.tmp")]
     public void A_temporary_file_that_is_deleted_just_before_it_gets_its_name_is_made_again(string name)
     {
-        string temporary = $"{Rig.Folder}/{name}";
+        string temporary = Path.Combine(Rig.Folder, name);
         bool isDeleted = false;
         _rig.Disk.Fault = (operation, path) =>
         {

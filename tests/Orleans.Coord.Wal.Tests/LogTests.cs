@@ -140,10 +140,10 @@ public sealed class LogTests
     public void The_next_full_segment_is_made_ahead_in_the_background()
     {
         _rig.AppendEach(1, 25);
-        Assert.Contains("/data/spare.tmp", _rig.Disk.Files);
+        Assert.Contains(Path.Combine(Rig.Folder, "spare.tmp"), _rig.Disk.Files);
         _rig.AppendEach(26, 40);
         Assert.Equal(_rig.Options.SegmentBytes, _rig.Disk.LengthOf(_rig.Segments[^1]));
-        Assert.DoesNotContain("/data/spare.tmp", _rig.Disk.Files);
+        Assert.DoesNotContain(Path.Combine(Rig.Folder, "spare.tmp"), _rig.Disk.Files);
     }
 
     [Fact]

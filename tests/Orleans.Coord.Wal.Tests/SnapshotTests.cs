@@ -103,7 +103,7 @@ public sealed class SnapshotTests
         Assert.Equal(50, _rig.Directory.Snapshots.Latest!.Index.Value);
 
         void DeleteOld() =>
-            _rig.Disk.Delete(Assert.Single(_rig.Disk.Files, path => path.Contains("/old-", StringComparison.Ordinal)));
+            _rig.Disk.Delete(Assert.Single(_rig.Disk.Files, path => path.Contains("old-", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -116,22 +116,22 @@ public sealed class SnapshotTests
         _rig.Disk.Fault = (name, _) => name == operation ? DiskError.NoDescriptor : null;
         _rig.BeQuiet();
         Assert.Null(_rig.Recorder.Error);
-        Assert.DoesNotContain(_rig.Disk.Files, path => path.Contains("/old-", StringComparison.Ordinal));
+        Assert.DoesNotContain(_rig.Disk.Files, path => path.Contains("old-", StringComparison.Ordinal));
     }
 
     [Fact]
     public void Old_files_go_when_the_directory_is_quiet_or_the_disk_fills_up()
     {
         _rig.AppendEach(1, 100).Snapshot(10).Snapshot(20).Snapshot(30);
-        string old = Assert.Single(_rig.Disk.Files, path => path.Contains("/old-", StringComparison.Ordinal));
+        string old = Assert.Single(_rig.Disk.Files, path => path.Contains("old-", StringComparison.Ordinal));
         _rig.BeQuiet();
         Assert.DoesNotContain(old, _rig.Disk.Files);
 
         _rig.Snapshot(40);
-        Assert.Contains(_rig.Disk.Files, path => path.Contains("/old-", StringComparison.Ordinal));
+        Assert.Contains(_rig.Disk.Files, path => path.Contains("old-", StringComparison.Ordinal));
         _rig.Disk.CapacityBytes = _rig.Disk.UsedBytes + 1;
         _rig.Settle();
-        Assert.DoesNotContain(_rig.Disk.Files, path => path.Contains("/old-", StringComparison.Ordinal));
+        Assert.DoesNotContain(_rig.Disk.Files, path => path.Contains("old-", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -199,7 +199,7 @@ public sealed class SnapshotTests
         long first = _rig.Log.FirstIndex.Value;
         _rig.Disk.Delete(_rig.SnapshotFiles[0]);
         string message = _rig.Refused();
-        Assert.Contains("/data/snapshot-*.snap is missing", message);
+        Assert.Contains(Path.Combine(Rig.Folder, "snapshot-*.snap is missing"), message);
         Assert.Contains($"a snapshot of entry {first - 1} or a later one is needed", message);
     }
 

@@ -21,7 +21,8 @@ internal static class ConsoleText
 
         if (Console.IsOutputRedirected)
         {
-            Console.SetOut(new StreamWriter(Console.OpenStandardOutput(), utf8) { AutoFlush = true });
+            // Git's bash on Windows would take a carriage return for a part of a completed word.
+            Console.SetOut(new StreamWriter(Console.OpenStandardOutput(), utf8) { AutoFlush = true, NewLine = "\n" });
         }
 
         if (Console.IsErrorRedirected)

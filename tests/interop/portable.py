@@ -4,19 +4,18 @@
 import contextlib
 import os
 import shutil
-import subprocess
 import sys
 import tempfile
-import unittest
 from pathlib import Path
 
+import samples
 import servers
 import suite
+import wine
 import zkwire
 from shipping import run, serving
 
 HERE = Path(__file__).resolve().parent
-WINE = Path("/usr/lib/wine/wine64")
 TEXT = "grüße 日本"
 QUIETLY = ("--nologo", "-v", "quiet", "-nodeReuse:false", "-p:RunAnalyzers=false")
 
@@ -44,69 +43,43 @@ def test_tool(folder):
 
 
 class Windows:
-    """The build for Windows, in a Wine of its own."""
+    """The build for Windows, which carries its own runtime."""
 
-    def __init__(self, folder):
-        if not WINE.exists():
-            raise unittest.SkipTest("needs Debian's wine64")
-        self.folder = folder
+    def __init__(self, under):
+        self.wine = under
         run("dotnet", "publish", "silo-host", "-c", "Release", "-r", "win-x64", "--self-contained", "-o",
-            folder / "program", *QUIETLY)
-        self.program = [WINE, folder / "program/Orleans.Coord.SiloHost.exe"]
-        # Wine cannot map memory twice. The variables of this machine's .NET mean nothing there.
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith("DOTNET_")}
-        self.environment.update(WINEPREFIX=str(folder / "wine"), WINEDEBUG="-all", LC_ALL="C.UTF-8",
-                                WINEDLLOVERRIDES="mshtml=", DOTNET_EnableWriteXorExecute="0")
+            under.folder / "program", *QUIETLY)
+        self.program = [wine.WINE, under.folder / "program/Orleans.Coord.SiloHost.exe"]
         self.port = servers.free_port()
 
     def coord(self, *words):
         """What a command writes to its standard output, which is a file."""
-        with open(self.folder / "out", "wb") as out, open(self.folder / "err", "wb") as err:
-            code = subprocess.call([*self.program, *words, "--servers", f"{servers.HOST}:{self.port}", "--timeout",
-                                    "120s"], stdin=subprocess.DEVNULL, stdout=out, stderr=err, cwd=self.folder,
-                                   env=self.environment, timeout=zkwire.DEADLINE)
-        assert code == 0, f"{words}: {code}\n{(self.folder / 'err').read_text(errors='replace')}"
-        return (self.folder / "out").read_bytes()
+        return self.wine.run(*self.program, *words, "--servers", f"{servers.HOST}:{self.port}", "--timeout", "120s")
 
     @contextlib.contextmanager
     def silo(self):
         """Runs a silo, and kills it when the block ends."""
-        log = self.folder / "log"
-        with open(log, "wb") as output:
-            # The default host has a key, and Wine cannot import the elliptic-curve key that follows from it.
-            process = subprocess.Popen(
-                [*self.program, "up", "--host", "standalone", "--port", str(self.port), "--data", "data"],
-                stdin=subprocess.DEVNULL, stdout=output, stderr=output, cwd=self.folder, env=self.environment)
-
-        def ready():
-            said = log.read_text(errors="replace")
-            assert process.poll() is None, f"ended with code {process.returncode}:\n{said}"
-            return "\nready " in "\n" + said
-
-        try:
-            suite.eventually(ready, "the silo to serve", zkwire.DEADLINE)
+        # The default host has a key, and Wine cannot import the elliptic-curve key that follows from it.
+        with samples.Sample("coord", "up", "--host", "standalone", "--port", self.port, "--data", "data",
+                            command=self.program, folder=self.wine.folder, environment=self.wine.environment) as silo:
+            silo.await_line("^ready ")
             yield
-        finally:
-            process.kill()
-            process.wait()
-            # Ends the helper processes of this prefix, and no other Wine's.
-            for option in ("--kill", "--wait"):
-                subprocess.call([WINE.with_name("wineserver"), option], env=self.environment)
 
 
-def test_windows(folder):
+def test_windows(_):
     """the build for Windows serves under Wine, is killed, has all writes after its restart, and dumps UTF-8"""
-    windows = Windows(folder)
     paths = [f"/n{number}" for number in range(200)]
-    with windows.silo():
-        windows.coord("create", "/x", TEXT)
-        client = zkwire.Client(windows.port)
-        for path in paths:
-            client.must(zkwire.create(path, b"data"))
-    with windows.silo():
-        assert windows.coord("get", "/x").decode().strip() == TEXT
-        assert {path[1:] for path in paths} <= set(windows.coord("ls", "/").decode().split())
-        assert TEXT in windows.coord("dump", "/x").decode()
+    with wine.Wine() as under:
+        windows = Windows(under)
+        with windows.silo():
+            windows.coord("create", "/x", TEXT)
+            client = zkwire.Client(windows.port)
+            for path in paths:
+                client.must(zkwire.create(path, b"data"))
+        with windows.silo():
+            assert windows.coord("get", "/x").strip() == TEXT
+            assert {path[1:] for path in paths} <= set(windows.coord("ls", "/").split())
+            assert TEXT in windows.coord("dump", "/x")
 
 
 def main():

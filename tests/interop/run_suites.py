@@ -35,6 +35,7 @@ PARTS = {
     "hostile": "hostile clients and peers",
     "memory": "overload, and full trees in small heaps",
     "packages": "the packages, programs that use them, other platforms, and the site",
+    "windows": "the unit tests, the samples and Windows' own SDK, under Wine",
     "deployment": "the Debian package, the image, and Kubernetes",
 }
 # The program of each suite, its part, the minutes after which it must have hung, and its options. In the order they
@@ -47,6 +48,7 @@ SUITES = {
     "hostile-peers": ("hostile_peers.py", "hostile", 25),
     "admission": ("admission.py", "memory", 20),
     "diskless": ("diskless.py", "faults", 20),
+    "windows": ("windows.py", "windows", 120),
     "dotnet": ("dotnet_client.py", "clients", 20),
     "import": ("importing.py", "operations", 40),
     "kill9": ("kill9", "faults", 40),
@@ -107,6 +109,7 @@ SUITES = {
     "kazoo-orleans": ("kazoo_suite.py", "clients", 30, "--orleans"),
     "upgrade": ("upgrading.py", "operations", 30),
     "portable": ("portable.py", "packages", 40),
+    "versions": ("versions.py", "packages", 40),
     "shipping": ("shipping.py", "deployment", 60),
     "kubernetes": ("kubernetes.py", "deployment", 60),
     "kubernetes-applications": ("kubernetes_applications.py", "deployment", 60),
@@ -152,11 +155,11 @@ ALONE = MEASURING | {"released-programs", "packages", "shipping", "portable", "p
                      "namespaces", "applications", "holders", "liveness", "namespaces-applications", "promises"}
 # These judge how long a recovery takes, or how resources grow.
 TRIALS = {"chaos-coord", "chaos-app", "chaos-store", "soak", "idle-store"}
-ALONE |= TRIALS | {"readme", "stores", "kubernetes-applications"}
+ALONE |= TRIALS | {"readme", "versions", "windows", "stores", "kubernetes-applications"}
 # Also without `--long`: beside other suites, its silos would spend the minute on their starts.
 ALWAYS_ALONE = {"chaos-minute"}
 # Only with `--long`, or when named.
-LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "portable",
+LONG_ONLY = {"holders", "lease-model", "votes", "duties", "released-programs", "portable", "versions",
              "others", "applications", "upgrade", "shipping", "kubernetes", "production", "site", "packages", "samples",
              "dashboard", "operating", "recovery", "backup", "chaos", "dotnet-orleans", "kazoo-orleans",
              "steering", "supporting", "clouds", "secured", "clickhouse", "surroundings",
@@ -194,6 +197,7 @@ LONGER = {
     "zkcli": ["--ensemble"],
     "cclient": ["--ensemble"],
     "packages": ["--long"],
+    "windows": ["--long"],
     "dotnet": ["--long"],
     "import": ["--long"],
     "admin": ["--long"],
@@ -239,6 +243,8 @@ NEEDS = {
     "chaos.py": ("iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo"),
     "promises.py": ("iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo", "redis-server", "libfaketime"),
     "stores.py": ("python3-kazoo", "redis-server"),
+    "versions.py": ("postgresql",),
+    "windows.py": ("wine64", "python3-kazoo", "redis-server"),
     "power_cut.py": ("e2fsprogs", "strace"),
     "kubernetes.py": ("buildah", "containerd"),
     "kubernetes_applications.py": ("buildah", "containerd", "redis-server"),

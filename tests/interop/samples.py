@@ -29,14 +29,17 @@ class Sample:
     patience = zkwire.DEADLINE
     # Programs to run in place of this checkout's samples, by name.
     programs = {}
+    # What runs them, and in which environment.
+    dotnet = ["dotnet"]
+    environment = {}
 
     def __init__(self, name, *arguments, command=None, folder=None, environment=None):
         self.lines = []
-        command = command or ["dotnet", self.programs.get(name) or servers.program_of(f"samples/{name}")]
+        command = command or [*self.dotnet, self.programs.get(name) or servers.program_of(f"samples/{name}")]
         self.process = subprocess.Popen(
             [str(word) for word in (*command, *arguments)], cwd=folder, stdin=subprocess.DEVNULL,
             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-            env={**os.environ, "DOTNET_gcServer": "0", **(environment or {})})
+            env={**os.environ, "DOTNET_gcServer": "0", **self.environment, **(environment or {})})
         self._reader = threading.Thread(target=self._read, daemon=True)
         self._reader.start()
 

@@ -1,8 +1,10 @@
 """Windows' own .NET under Wine. It runs the same assemblies that were built here."""
 
+import contextlib
 import json
 import os
 import shutil
+import signal
 import subprocess
 import tempfile
 import unittest
@@ -15,6 +17,8 @@ import tools
 WINE = Path("/usr/lib/wine/wine64")
 # `dotnet vstest` hangs under Wine.
 RUNNER = "xunit.runner.console/2.9.3/tools/net6.0"
+# Wine's error for each elliptic-curve key. A test that meets it cannot run there.
+NO_CURVES = "0x80090029"
 
 
 def path_of(file):
@@ -45,18 +49,20 @@ class Wine:
             "LC_ALL": "C.UTF-8", "DOTNET_EnableWriteXorExecute": "0", "DOTNET_CLI_TELEMETRY_OPTOUT": "1"}
         (self.folder / "wine").mkdir()
         try:
-            # Otherwise Wine's own services would start with a test's program, and keep its output open.
-            self._server("--persistent")
-            self.run(WINE, "wineboot", "--init", WINEDLLOVERRIDES="mscoree,mshtml=")
+            self._start()
         except BaseException:
             self.__exit__()
             raise
         return self
 
     def __exit__(self, *_):
-        self._server("--kill")
-        self._server("--wait")
+        self._end()
         self._folder.cleanup()
+
+    def end_processes(self):
+        """Ends all programs of this Windows, also those that others have started."""
+        self._end()
+        self._start()
 
     def run(self, *command, folder=None, check=True, seconds=servers.START_DEADLINE, **environment):
         """Runs a command to its end, and returns what it has written to its standard output."""
@@ -74,7 +80,7 @@ class Wine:
             return said
 
     def unit_tests(self, project, *filters, seconds=1800):
-        """Runs a built project's tests with xunit's filters, and returns how many have passed."""
+        """Runs a built project's tests with xunit's filters, and counts those that pass and those that need a key."""
         tests = servers.program_of(f"tests/{project}")
         # The runner must lie beside the tests, and the tests look for the repository above their folder.
         copy = tests.parents[2] / "wine" / tests.parent.name
@@ -93,11 +99,26 @@ class Wine:
         assert results.exists(), f"{project} ended before its result:\n{said[-3000:]}"
         assembly = xml.parse(results).find("assembly")
         failures = [f"{case.get('name')}: {case.findtext('failure/message')[:300]}"
-                    for case in assembly.iterfind(".//failure/..")]
+                    for case in assembly.iterfind(".//failure/..") if NO_CURVES not in case.findtext("failure/message")]
         assert not failures, "\n".join([f"{len(failures)} tests of {project} failed", *failures])
         passed = int(assembly.get("passed"))
         assert passed, f"no test of {project} has run:\n{said}"
-        return passed
+        return passed, int(assembly.get("failed"))
+
+    def _start(self):
+        # Otherwise Wine's own services would start with a test's program, and keep its output open.
+        self._server("--persistent")
+        self.run(WINE, "wineboot", WINEDLLOVERRIDES="mscoree,mshtml=")
+
+    def _end(self):
+        self._server("--kill")
+        self._server("--wait")
+        # Wine's host of drivers can outlive its server.
+        mark = f"WINEPREFIX={self.environment['WINEPREFIX']}".encode()
+        for process in Path("/proc").glob("[0-9]*"):
+            with contextlib.suppress(OSError):
+                if mark in (process / "environ").read_bytes().split(b"\0"):
+                    os.kill(int(process.name), signal.SIGKILL)
 
     def _server(self, option):
         subprocess.call([WINE.with_name("wineserver"), option], env={**os.environ, **self.environment},

@@ -1,0 +1,119 @@
+#!/usr/bin/python3
+"""What a developer does on Windows, with Windows' own .NET under Wine. No real Windows has run this."""
+
+import contextlib
+import subprocess
+import sys
+import unittest
+from unittest import mock
+
+import packages
+import postgres
+import real_stores
+import samples
+import servers
+import stores
+import suite
+import versions
+import wine
+import zkwire
+
+# The short run has the unit tests of what Windows does differently.
+SHORT = {"Orleans.Coord.Wal.Tests": ("PortableDiskTests", "RecordDiskTests"),
+         "Orleans.Coord.SiloHost.Tests": ("OpenFilesTests",)}
+
+
+def test_files(windows):
+    """the unit tests of the portable disk, of the log in records, and of open files"""
+    return ", ".join(unit_tests(windows, project, "-method", [f"*.{name}.*" for name in classes])
+                     for project, classes in SHORT.items())
+
+
+@suite.long_only
+def test_store(_):
+    """AddCoord keeps its log in Redis, and a silo keeps its lock when the owner is killed"""
+    with real_stores.Redis() as redis:
+        stores.test_sample(stores.Lab(redis, redis, None))
+
+
+@suite.long_only
+def test_postgres(windows):
+    """AddCoordPostgres in Development: the second replica takes over the lock and the job"""
+    if reason := postgres.missing("coord"):
+        raise unittest.SkipTest(reason)
+    program = servers.program_of("tests/Postgres.Application")
+    servers.build(program)
+    versions.two_replicas(lambda connection: samples.Sample(
+        "replica", connection, command=[*windows.dotnet, program], folder=windows.folder,
+        environment={"DOTNET_ENVIRONMENT": "Development"}))
+
+
+@suite.long_only
+def test_samples(_):
+    """the samples with a client"""
+    servers.build(*(servers.program_of(f"samples/{sample}") for sample in samples.SAMPLES))
+    with servers.Server("coord") as server:
+        for test in (samples.test_leader, samples.test_live_configuration, samples.test_frozen_holder,
+                     samples.test_sql, samples.test_queue):
+            test(server.address)
+
+
+@suite.long_only
+def test_sdk(windows):
+    """Windows' SDK builds the solution in a clone, and coord.cmd starts a silo and writes to it"""
+    clone = windows.folder / "clone"
+    subprocess.run(["git", "clone", "--quiet", "--depth", "1", servers.REPOSITORY.as_uri(), clone], check=True)
+    # Windows' SDK takes the packages that this machine has. It is another patch, so it may get a later one of its own.
+    packages.run(["dotnet", "restore", "Orleans.Coord.sln"])
+    folder = wine.path_of(wine.package_folder())
+    settings = {"NUGET_PACKAGES": folder, "RestoreSources": folder, "NuGetAudit": "false",
+                "WarningsNotAsErrors": "NU1603"}
+    windows.run(*windows.dotnet, "build", "Orleans.Coord.sln", "-c", "Release", "-v", "quiet", "-m:1",
+                "-p:RunAnalyzers=false", folder=clone, seconds=2400, **settings)
+    coord, port = [wine.WINE, "cmd", "/c", "coord.cmd"], servers.free_port()
+    with samples.Sample("coord", "up", "--host", "standalone", "--port", port, command=coord, folder=clone,
+                        environment=settings) as silo:
+        silo.patience = 900
+        silo.await_line("^ready ")
+        windows.run(*coord, "create", "/hello", "world", "--servers", f"{servers.HOST}:{port}", folder=clone)
+        assert zkwire.Client(port).must(zkwire.get("/hello"))[4:9] == b"world"
+        windows.end_processes()
+
+
+def unit_tests(windows, project, option, patterns):
+    servers.build(servers.program_of(f"tests/{project}"))
+    passed, keyed = windows.unit_tests(project, *(word for pattern in patterns for word in (option, pattern)))
+    return f"{passed} tests" + (f", without {keyed} that need a key" if keyed else "")
+
+
+def unit_tests_of(project):
+    def test(windows):
+        lines = (servers.REPOSITORY / "tests/not-under-wine.txt").read_text().splitlines()
+        return unit_tests(windows, project, "-nomethod", [line for line in lines if line.startswith("*")])
+    test.__doc__ = f"the unit tests of {project}"
+    return test
+
+
+def main():
+    parser = suite.arguments(__doc__)
+    parser.add_argument("--long", action="store_true", help="all unit tests, the samples, and Windows' SDK too")
+    options = parser.parse_args()
+    tests = suite.tests_of(sys.modules[__name__], options.long)
+    if options.long:
+        # The tests of Postgres start their server with Linux's shell.
+        tests += [unit_tests_of(folder.name) for folder in sorted(servers.REPOSITORY.glob("tests/*.Tests"))
+                  if folder.name != "Orleans.Coord.Postgres.Tests"]
+    report = suite.Report("windows")
+    suite.run_with(for_samples(wine.Wine(sdk=options.long)), report, options.match, tests)
+    sys.exit(report.finish())
+
+
+@contextlib.contextmanager
+def for_samples(windows):
+    """Starts Wine, and lets all samples run there."""
+    with windows, mock.patch.multiple(samples.Sample, dotnet=windows.dotnet, environment=windows.environment):
+        yield windows
+
+
+if __name__ == "__main__":
+    main()

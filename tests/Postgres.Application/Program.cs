@@ -7,7 +7,7 @@ using Orleans.Coord.Recipes;
 
 HostApplicationBuilder builder = Host.CreateApplicationBuilder();
 builder.AddCoordPostgres(args[0], coord => coord.Address = builder.Environment.IsDevelopment() ? null : "127.0.0.1");
-builder.Services.AddCoordJob<Postgres.Application.Tick>("* * * * * *");
+builder.Services.AddCoordJob<Postgres.Application.Tick>("tick", "* * * * * *");
 using IHost host = builder.Build();
 await host.StartAsync();
 Console.WriteLine("started");

@@ -17,7 +17,7 @@ import servers
 import stores
 import suite
 
-RELEASE = "d314b170"
+RELEASE = "c34ebf0d"
 # Inside the repository, so that the samples find its versions of packages.
 OLD = servers.REPOSITORY / "artifacts/released-programs"
 # The template has the warning CS9107 with its own release too.
@@ -53,10 +53,6 @@ def follow_the_changelog():
     edit("samples/**/*.cs", r"public sealed class (\w+) : SingletonGrain",
          lambda found: f'[GrainType("{found[1].lower()}")]\n{found[0]}')
     edit("samples/*/*.cs", r"AddCoordJob<(\w+)>\(", r'AddCoordJob<\1>("\1", ')
-    edit("samples/OrleansClient/*.cs", r"UseFileClustering\([^)]*\)",
-         'UseCoordCluster(Environment.GetEnvironmentVariable("MEMBERS")!, "data/ensemble.key")')
-    edit("samples/OrleansClient/*.csproj", r"client-sdk/Orleans\.Coord\.Client\.Grains/[^\"]*",
-         "src/Orleans.Coord.Server/Orleans.Coord.Server.csproj")
 
 
 def test_build():
@@ -86,11 +82,11 @@ def test_clients():
 
 
 def test_orleans_client():
-    """OrleansClient takes its turn, after the step for `UseFileClustering`"""
+    """OrleansClient takes its turn"""
     port = servers.free_port()
-    members = {"MEMBERS": f"127.0.0.1:{port}"}
     with servers.Server("coord", [f"Coord:LinkPort={port}"]) as server, \
-            samples.Sample("OrleansClient", "unused", "ann", folder=server.folder, environment=members) as ann:
+            samples.Sample("OrleansClient", f"127.0.0.1:{port}", "data/ensemble.key", "ann",
+                           folder=server.folder) as ann:
         ann.await_line("has its turn")
         ann.stop()
 

@@ -29,23 +29,40 @@ def test_files(windows):
                      for project, classes in SHORT.items())
 
 
-@suite.long_only
 def test_store(_):
-    """AddCoord keeps its log in Redis, and a silo keeps its lock when the owner is killed"""
+    """AddCoord serves with its log in Redis, and a singleton counts on after a restart"""
+    servers.build(servers.program_of("samples/StoreCluster"))
+    with real_stores.Redis() as redis:
+        counts = []
+        for _ in range(2):
+            with samples.Sample("StoreCluster", f"redis={redis.connection}", f"address={servers.HOST}",
+                                f"port={servers.free_port()}", f"urls=http://{servers.HOST}:0") as silo:
+                for line in ("^holds its lock", "^tick", "^count"):
+                    silo.await_line(line)
+                silo.stop()
+            counts += [int(line.split()[1].rstrip(",")) for line in silo.lines if line.startswith("count")]
+        assert counts == sorted(set(counts)), counts
+
+
+def test_postgres(windows):
+    """AddCoordPostgres in Development gives a lock and runs a job"""
+    start = replicas(windows)
+    with postgres.Postgres() as database, start(database.setting().partition("=")[2]) as replica:
+        replica.await_line("^holds the lock")
+        replica.await_line("^tick")
+
+
+@suite.long_only
+def test_killed_owner(_):
+    """AddCoord keeps a silo's lock when the owner is killed"""
     with real_stores.Redis() as redis:
         stores.test_sample(stores.Lab(redis, redis, None))
 
 
 @suite.long_only
-def test_postgres(windows):
-    """AddCoordPostgres in Development: the second replica takes over the lock and the job"""
-    if reason := postgres.missing("coord"):
-        raise unittest.SkipTest(reason)
-    program = servers.program_of("tests/Postgres.Application")
-    servers.build(program)
-    versions.two_replicas(lambda connection: samples.Sample(
-        "replica", connection, command=[*windows.dotnet, program], folder=windows.folder,
-        environment={"DOTNET_ENVIRONMENT": "Development"}))
+def test_killed_replica(windows):
+    """with AddCoordPostgres, a second replica takes over the lock and the job"""
+    versions.two_replicas(replicas(windows))
 
 
 @suite.long_only
@@ -78,6 +95,16 @@ def test_sdk(windows):
         windows.run(*coord, "create", "/hello", "world", "--servers", f"{servers.HOST}:{port}", folder=clone)
         assert zkwire.Client(port).must(zkwire.get("/hello"))[4:9] == b"world"
         windows.end_processes()
+
+
+def replicas(windows):
+    """What starts a replica of tests/Postgres.Application on a database."""
+    if reason := postgres.missing("coord"):
+        raise unittest.SkipTest(reason)
+    program = servers.program_of("tests/Postgres.Application")
+    servers.build(program)
+    return lambda connection: samples.Sample("replica", connection, command=[*windows.dotnet, program],
+                                             folder=windows.folder, environment={"DOTNET_ENVIRONMENT": "Development"})
 
 
 def unit_tests(windows, project, option, patterns):

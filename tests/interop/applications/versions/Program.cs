@@ -62,6 +62,7 @@ public sealed class Alarm : Grain<Count>, IAlarm, IRemindable
     }
 }
 
+[GrainType("duty")]
 public sealed class Duty : SingletonGrain<Count>
 {
     public static TaskCompletionSource Ran { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

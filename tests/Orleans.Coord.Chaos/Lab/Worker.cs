@@ -17,15 +17,16 @@ internal sealed class Worker(Options options, string servers, Action<Fact> hear)
     {
         string[] arguments =
             [options.Holders, $"worker={servers}", $"blockSeconds={BlockSeconds}", $"failStart={fails}"];
-        _process = new Process
+        Process process = new()
         {
             StartInfo = new("dotnet", arguments) { RedirectStandardOutput = true, RedirectStandardError = true },
         };
-        _process.OutputDataReceived += (_, line) => Keep(line.Data);
-        _process.ErrorDataReceived += (_, line) => Keep(line.Data);
-        _process.Start();
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
+        process.OutputDataReceived += (_, line) => Keep(line.Data);
+        process.ErrorDataReceived += (_, line) => Keep(line.Data);
+        process.Start();
+        process.BeginOutputReadLine();
+        process.BeginErrorReadLine();
+        _process = process;
     }
 
     /// <summary>Starts a release whose start fails, and waits for its end.</summary>

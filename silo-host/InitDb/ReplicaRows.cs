@@ -46,6 +46,8 @@ internal static class ReplicaRows
                 + "again. If a silo was killed, wait for 30 s first.");
         }
 
+        // Reading a large tree takes longer than a turn may otherwise be idle.
+        await Database.AskAsync(connection, "SET LOCAL idle_in_transaction_session_timeout = 0");
         StoredReplica? newest = null;
         foreach (string head in heads)
         {

@@ -10,6 +10,9 @@ namespace Orleans.Coord.Postgres;
 /// </summary>
 internal static partial class DatabaseWait
 {
+    // Npgsql has no name for this code.
+    private const string IdleInTransaction = "25P03";
+
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
     /// <summary>Repeats work that needs the database until the database answers.</summary>
@@ -41,8 +44,9 @@ internal static partial class DatabaseWait
 
     // Waiting does not cure a wrong password or a missing table. It helps if the server is unavailable or busy, or if
     // it is a standby during a failover. If all of several hosts are standbys, only the driver's message says so.
+    // A start that was too slow for its turn takes another.
     private static bool IsAway(Exception cause) => cause is DbException { IsTransient: true } or TimeoutException
-        or DbException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction }
+        or DbException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction or IdleInTransaction }
         || (cause is NpgsqlException && cause.Message.StartsWith("No suitable host", StringComparison.Ordinal));
 
     private static IEnumerable<Exception> Causes(Exception? exception)

@@ -18,8 +18,10 @@ internal static class Tables
 
     // All replicas may start at the same moment, and IF NOT EXISTS does not survive that. After the wait, each
     // statement must see what the others have committed meanwhile, whichever isolation the database has by default.
+    // The server ends the turn of a process that is frozen or cut off, which would otherwise hold up every later start.
     private const string TakeTurn =
-        "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SELECT pg_advisory_xact_lock(hashtext('coord init-db'))";
+        "SET TRANSACTION ISOLATION LEVEL READ COMMITTED; SET LOCAL idle_in_transaction_session_timeout = '15s'; "
+        + "SELECT pg_advisory_xact_lock(hashtext('coord init-db'))";
 
     // to_regclass would answer from a cache, which may be older than the wait for the turn.
     private const string Count =

@@ -1,4 +1,6 @@
 using System.Net;
+using Microsoft.Extensions.Logging.Abstractions;
+using Npgsql;
 using Orleans.Coord.Server.Owner;
 using Orleans.Runtime;
 
@@ -69,6 +71,37 @@ public sealed class DatabaseTests(SharedServer shared) : IClassFixture<SharedSer
         Assert.Equal(
             $"{voter.ToParsableString()},{LogFormatter.PrintDate(time)}",
             await PostgresServer.AskAsync(shared.Server.ConnectionString, "SELECT suspects FROM coord_silo"));
+    }
+
+    [PostgresFact]
+    public async Task A_start_that_freezes_in_its_turn_lets_the_next_one_pass_and_tries_again_when_it_wakes()
+    {
+        TaskCompletionSource frozen = new(TaskCreationOptions.RunContinuationsAsynchronously), woken = new();
+        Task first = DatabaseWait.UntilItAnswersAsync(
+            () => StartAsync(() =>
+            {
+                frozen.TrySetResult();
+                return woken.Task;
+            }),
+            NullLogger.Instance, CancellationToken.None);
+        await frozen.Task.Soon();
+        try
+        {
+            await StartAsync(static () => Task.CompletedTask).Soon();
+        }
+        finally
+        {
+            woken.SetResult();
+        }
+
+        await first.Soon();
+
+        Task StartAsync(Func<Task> pause) => shared.Database.StartAsync(async connection =>
+        {
+            await using NpgsqlTransaction turn = await Tables.TakeTurnAsync(connection);
+            await pause();
+            return await Tables.ExistAsync(connection);
+        });
     }
 
     private static GrainRecordStore RecordsOf(Database database, string service) =>

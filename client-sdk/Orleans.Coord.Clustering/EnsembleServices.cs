@@ -72,10 +72,17 @@ internal static class EnsembleServices
         this CoordClient client, string root, string folder, IReadOnlyList<Acl>? acl = null,
         CancellationToken cancellationToken = default)
     {
-        if (ReferenceEquals(acl ?? client.Session.Options.DefaultAcl, _ownersOnly))
+        acl ??= client.Session.Options.DefaultAcl;
+        if (ReferenceEquals(acl, _ownersOnly))
         {
             await client.EnsurePathAsync(root[..root.LastIndexOf('/')], [Acl.Open], cancellationToken)
                 .ConfigureAwait(false);
+        }
+        else if (acl.Any(static entry => entry.Scheme is "auth" or "x509"))
+        {
+            // The user's list covers the client's root and the service. Other services need room beside that one.
+            await client.EnsurePathAsync("/", acl, cancellationToken).ConfigureAwait(false);
+            await client.EnsurePathAsync("/orleans", [Acl.Open], cancellationToken).ConfigureAwait(false);
         }
 
         await client.EnsurePathAsync(folder, acl, cancellationToken).ConfigureAwait(false);

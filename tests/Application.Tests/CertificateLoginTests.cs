@@ -75,12 +75,28 @@ public sealed class CertificateLoginTests : IAsyncLifetime, IAsyncDisposable
         Assert.Equal(CoordErrorCode.NoAuth, refusal.Code);
     }
 
+    [Theory]
+    [InlineData("auth::cdrwa")]
+    [InlineData("x509:CN=a:cdrwa,x509:CN=b:cdrwa")]
+    public async Task The_first_application_leaves_room_for_one_with_another_certificate(string acl)
+    {
+        IGrainStorage first = await StartAsync("a", $"{Section}:DefaultAcl={acl}");
+        await first.WriteStateAsync("state", _grain, new GrainState<int>(7));
+
+        IGrainStorage second = await StartAsync("other", $"{Section}:DefaultAcl=auth::cdrwa", "--Service=second");
+        var state = new GrainState<int>(8);
+        await second.WriteStateAsync("state", _grain, state);
+        await first.ReadStateAsync("state", _grain, state);
+        Assert.Equal(7, state.State);
+    }
+
     private string FileOf(string name) => Path.Combine(_hosts.Folder, $"{name}.pem");
 
     private async Task<IGrainStorage> StartAsync(string certificate, params string[] more)
     {
         IHost silo = await _hosts.StartAsync(
-            static silo => silo.UseLocalhostClustering(OwnCluster.FreePort(), 0),
+            static silo => silo.UseLocalhostClustering(
+                OwnCluster.FreePort(), 0, serviceId: silo.Configuration["Service"] ?? "first"),
             [
                 $"{Section}:ProviderType=Coord", $"{Section}:ConnectionString={_server.ConnectionString}",
                 $"{Section}:Tls:CaFile={FileOf("ca")}", $"{Section}:Tls:TargetHost=server",

@@ -111,6 +111,35 @@ def test_rules():
     promtool("test", "rules", str(DEPLOY / "alerts_test.yml"))
 
 
+def test_first_events():
+    """the board shows a process's first lost lock and first run, and a missed scrape does not repeat earlier ones"""
+    panels = {panel["id"]: panel for row in BOARD["panels"] for panel in [row, *row.get("panels", [])]}
+    losses, runs, mean = (
+        panels[number]["targets"][0]["expr"].replace("$__rate_interval", "2m").replace("$namespace", ".*")
+        for number in (44, 52, 53))
+    # One count a minute. The board is read at the last one. A series that has a first event begins at 1.
+    cases = {"first": ("_ _ _ _ _ 1", 1), "first, a scrape ago": ("_ _ _ _ 1 1", 1), "long ago": ("_ 1 1 1 1 1", 0),
+             "later": ("1 1 1 1 2 3", 2), "restarted": ("7 7 stale _ _ 1", 1), "missed": ("7 7 stale _ 7 7", 0)}
+    tests = []
+    for name, (counts, events) in cases.items():
+        # Each run takes 3 s.
+        seconds = re.sub(r"\d+", lambda count: str(3 * int(count[0])), counts)
+        series = {"coord_recipe_losses_total": counts, "coord_job_run_duration_seconds_count": counts,
+                  "coord_job_run_duration_seconds_sum": seconds}
+        expected = {losses: events, runs: events, **({mean: 3} if events else {})}
+        tests.append({
+            "name": name, "interval": "1m",
+            "input_series": [
+                {"series": f'{metric}{{job="shop"}}', "values": values} for metric, values in series.items()],
+            "promql_expr_test": [
+                {"expr": expression, "eval_time": "5m", "exp_samples": [{"labels": '{job="shop"}', "value": value}]}
+                for expression, value in expected.items()]})
+    with tempfile.NamedTemporaryFile("w", suffix=".yml") as file:
+        json.dump({"tests": tests}, file)
+        file.flush()
+        promtool("test", "rules", file.name)
+
+
 def test_ensemble():
     """promtool has nothing against the figures; the board's are there; a lost quorum and a killed member are alerted on"""
     with running(servers.ensemble(3)) as members, Prometheus(members) as prometheus:

@@ -23,7 +23,8 @@ internal sealed partial record CoordSettings
 
     [Setting(
         "For tests: the data may be lost. Without this, a member refuses a new `DataDirectory` that "
-        + "[will not last](STORAGE.md), and a silo refuses a store that says that it does not persist")]
+        + "[will not last](STORAGE.md), and a silo refuses a store that says that it does not persist, such as "
+        + "PostgreSQL with `fsync = off`")]
     public bool TemporaryData { get; init; }
 
     [Setting(

@@ -7,7 +7,7 @@ namespace Orleans.Coord.RateLimiting;
 /// Grants a fixed number of permits in each window of time to the callers of all processes. The counts are in one
 /// znode, and the callers in one process share their writes to it. The process whose clock is ahead opens the next
 /// window for all. No window is opened twice, unless the znode names one in the future and has not changed for a whole
-/// window. That happens after a wrong clock, or if the windows have become longer.
+/// window. That happens after a wrong clock, or if the windows have become shorter.
 /// </summary>
 /// <remarks>
 /// After a limiter is disposed, its process deletes the znode once the last window is over. If the process ends before
@@ -17,6 +17,9 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
 {
     // How far the clocks of two processes may differ before a deleted count is missed.
     private static readonly TimeSpan Skew = TimeSpan.FromSeconds(5);
+
+    // No window ends before this, and no window's number is so high.
+    private static readonly long EarliestEnd = new DateOnly(1900, 1, 1).DayNumber * TimeSpan.TicksPerDay;
 
     private readonly CoordDataSource _source;
     private readonly CoordValue _value;
@@ -33,7 +36,7 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
     /// <param name="source">The sessions to read and write with.</param>
     /// <param name="path">The znode of the counts; created if it is missing.</param>
     /// <param name="permits">How many permits a window has. If processes differ, the largest is the limit.</param>
-    /// <param name="window">How long a window is: the same everywhere.</param>
+    /// <param name="window">How long a window is. If processes differ, the shortest is the limit.</param>
     /// <exception cref="ArgumentException">The path, the number or the time is not valid.</exception>
     public CoordFixedWindowLimiter(CoordDataSource source, string path, int permits, TimeSpan window)
     {
@@ -113,13 +116,13 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
     // Others may go on using the znode. The version keeps the delete from taking their counts.
     private async Task DeleteLaterAsync()
     {
-        while (await _value.GetAsync().ConfigureAwait(false) is { } stored && Parse(stored) is ( > 0 and var window, _))
+        while (await _value.GetAsync().ConfigureAwait(false) is { } stored && Parse(stored) is ( > 0 and var end, _))
         {
-            (long own, long passed) = Math.DivRem((_time.GetUtcNow() - Skew).Ticks, _window.Ticks);
-            if (window >= own)
+            long left = end - (_time.GetUtcNow() - Skew).Ticks;
+            if (left > 0)
             {
-                await Task.Delay(TimeSpan.FromTicks(Math.Clamp(
-                    _window.Ticks - passed, TimeSpan.TicksPerSecond, TimeSpan.TicksPerDay)), _time)
+                await Task.Delay(
+                    TimeSpan.FromTicks(Math.Clamp(left, TimeSpan.TicksPerSecond, TimeSpan.TicksPerDay)), _time)
                     .ConfigureAwait(false);
             }
             else if ((await _source.Current.TryDeleteUnchangedAsync(_value.Path, stored.Stat).ConfigureAwait(false))
@@ -134,21 +137,21 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
     private byte[]? Take(ZnodeData? stored, int permitCount, out int left, out TimeSpan? retryAfter)
     {
         long now = _time.GetUtcNow().Ticks;
-        (long window, int used) = Parse(stored);
-        long own = now / _window.Ticks;
-        bool isFarAhead = window > own + 1;
-        (window, used) = own > window || (isFarAhead && IsIdle(stored!)) ? (own, 0) : (window, used);
+        (long end, int used) = Parse(stored);
+        long ownEnd = EndOf(now / _window.Ticks);
+        bool isFarAhead = end - ownEnd > _window.Ticks;
+        (end, used) = now >= end || (isFarAhead && IsIdle(stored!)) ? (ownEnd, 0) : (end, used);
         left = _permits - used - permitCount;
         if (Math.Max(1, permitCount) > _permits - used)
         {
-            retryAfter = isFarAhead ? _window : TimeSpan.FromTicks(((window + 1) * _window.Ticks) - now);
+            retryAfter = isFarAhead ? _window : TimeSpan.FromTicks(end - now);
             return null;
         }
 
         retryAfter = null;
         return permitCount == 0
             ? null
-            : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{window} {used + permitCount}"));
+            : Encoding.UTF8.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{end} {used + permitCount}"));
     }
 
     // Whether the znode has not changed for a window. A new process cannot have seen that, so it uses the server's time
@@ -164,14 +167,17 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
         return _time.GetElapsedTime(seen.Timestamp) >= _window || age - TimeSpan.FromHours(1) >= _window;
     }
 
-    // If the znode contains anything else, no permit counts as used.
-    private static (long Window, int Used) Parse(ZnodeData? stored)
+    private long EndOf(long windowNumber) => long.CreateSaturating((windowNumber + Int128.One) * _window.Ticks);
+
+    // The znode has the window's end in ticks, and its used permits. Releases up to 0.5.0 have stored the window's
+    // number in place of its end. If the znode contains anything else, no permit counts as used.
+    private (long End, int Used) Parse(ZnodeData? stored)
     {
         string[] parts = Encoding.UTF8.GetString((stored?.Data ?? default).Span).Split(' ');
         return parts.Length == 2
             && long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out long window)
             && int.TryParse(parts[1], NumberStyles.None, CultureInfo.InvariantCulture, out int used)
-                ? (window, used)
+                ? (window < EarliestEnd ? EndOf(window) : window, used)
                 : (0, 0);
     }
 

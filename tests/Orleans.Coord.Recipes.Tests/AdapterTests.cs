@@ -192,17 +192,48 @@ public sealed class AdapterTests : IAsyncLifetime
         Assert.False((await theirs.AcquireAsync()).IsAcquired);
     }
 
-    [Theory]
-    [InlineData(0, 1, false)]
-    [InlineData(365, 10, false)]
-    [InlineData(0, 1, true)]
-    public async Task A_limiter_recovers_from_a_shorter_window_or_a_clock_far_ahead(
-        int daysAhead, int seconds, bool isNewProcess)
+    [Fact]
+    public async Task Limiters_with_different_windows_count_together_until_the_open_window_ends()
     {
-        var wrong = new FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(daysAhead));
+        var clock = new FakeTimeProvider(DateTimeOffset.UnixEpoch.AddDays(1));
+        await using CoordDataSource source = _server.CreateDataSource(o => o.TimeProvider = clock);
+        await using var slow = new CoordFixedWindowLimiter(source, "/rate", 2, TimeSpan.FromSeconds(20));
+        await using var quick = new CoordFixedWindowLimiter(source, "/rate", 2, TimeSpan.FromSeconds(10));
+        Assert.True((await slow.AcquireAsync(2)).IsAcquired);
+        Assert.False((await quick.AcquireAsync()).IsAcquired);
+
+        clock.Advance(TimeSpan.FromSeconds(20));
+        Assert.True((await quick.AcquireAsync(2)).IsAcquired);
+        Assert.True((await slow.AcquireAsync()).TryGetMetadata(MetadataName.RetryAfter, out TimeSpan wait));
+        Assert.Equal(TimeSpan.FromSeconds(10), wait);
+        clock.Advance(wait);
+        Assert.True((await slow.AcquireAsync(2)).IsAcquired);
+    }
+
+    [Fact]
+    public async Task The_counts_that_are_stored_under_a_windows_number_go_on()
+    {
+        var clock = new FakeTimeProvider(DateTimeOffset.UnixEpoch.AddDays(1));
+        var window = TimeSpan.FromSeconds(10);
+        await using CoordDataSource source = _server.CreateDataSource(o => o.TimeProvider = clock);
+        await source.Current.CreateAsync(
+            "/rate", System.Text.Encoding.UTF8.GetBytes($"{clock.GetUtcNow().Ticks / window.Ticks} 2"));
+        await using var limiter = new CoordFixedWindowLimiter(source, "/rate", 3, window);
+        Assert.True((await limiter.AcquireAsync()).IsAcquired);
+        Assert.False((await limiter.AcquireAsync()).IsAcquired);
+        clock.Advance(window);
+        Assert.True((await limiter.AcquireAsync(3)).IsAcquired);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_limiter_recovers_from_a_clock_far_ahead(bool isNewProcess)
+    {
+        var wrong = new FakeTimeProvider(DateTimeOffset.UtcNow.AddDays(365));
         var clock = new FakeTimeProvider(DateTimeOffset.UtcNow);
         await using CoordDataSource a = _server.CreateDataSource(o => o.TimeProvider = wrong);
-        await using var before = new CoordFixedWindowLimiter(a, "/rate", 1, TimeSpan.FromSeconds(seconds));
+        await using var before = new CoordFixedWindowLimiter(a, "/rate", 1, TimeSpan.FromSeconds(10));
         Assert.True((await before.AcquireAsync()).IsAcquired);
 
         var window = TimeSpan.FromSeconds(10);

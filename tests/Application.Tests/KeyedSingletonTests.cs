@@ -220,6 +220,30 @@ public sealed class KeyedSingletonTests : TwoSilos
     }
 
     [Fact]
+    public async Task Keys_that_were_refused_while_silos_came_and_went_start_when_they_may()
+    {
+        await using CoordDataSource coord = Server.CreateDataSource(Patient);
+        string root = $"/orleans/{Cluster.Options.ServiceId}/singletons";
+        CoordGroup hosts = coord.CreateGroup($"{root}/hosts/{Cluster.Options.ClusterId}");
+        await Eventually.TrueAsync(async () => (await hosts.GetMembersAsync()).Count == 2, "both silos are hosts");
+        await coord.Current.SetAclAsync(root, [new(Permissions.All & ~Permissions.Create, "world", "anyone")]);
+        await AddAsync(12);
+        await Eventually.TrueAsync(() => _log.Lines.Any(static line => line is (643, _, _)), "a lock is refused");
+
+        // For a moment, neither silo is among the first two of some keys. No lock changes meanwhile.
+        CoordHandle[] others = await Task.WhenAll(
+            Enumerable.Range(1, 10).Select(port => hosts.JoinAsync($"127.0.0.1:{port}@1", "poller"u8.ToArray())));
+        await Task.Delay(TimeSpan.FromSeconds(2));
+        await Task.WhenAll(others.Select(static other => other.DisposeAsync().AsTask()));
+        await coord.Current.SetAclAsync(root, [new(Permissions.All, "world", "anyone")]);
+        await Eventually.TrueAsync(() => _witness.Working.Count == 12, "all keys work");
+    }
+
+    [Fact]
+    public Task A_call_with_a_key_that_is_too_long_finds_no_key() => Assert.ThrowsAsync<KeyNotFoundException>(
+        () => Cluster.Client.GetGrain<IPollerGrain>(new string('ü', 501)).AddAsync().Soon());
+
+    [Fact]
     public void Orleans_does_not_move_singletons_to_balance_its_silos() => Assert.Contains(
         "immovable",
         Cluster.Silos[0].ServiceProvider.GetRequiredService<IClusterManifestProvider>().LocalGrainManifest

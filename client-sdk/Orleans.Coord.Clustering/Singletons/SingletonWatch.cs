@@ -36,6 +36,7 @@ internal sealed class SingletonWatch(SingletonClass kind, string key)
     private volatile TaskCompletionSource _signal = new();
     private volatile SingletonTerm? _term;
     private Task _lockChanged = Task.CompletedTask;
+    private bool _isTaken;
     private long? _freeSince;
     private (long Since, TimeSpan Length) _pause;
     private (long Since, TimeSpan Length, string? AwayFrom) _stay;
@@ -149,7 +150,8 @@ internal sealed class SingletonWatch(SingletonClass kind, string key)
     // Since when this silo knows that nobody asks for the lock; null if somebody does.
     private async Task<long?> FreeSinceAsync(CancellationToken stop)
     {
-        if (_freeSince is null && !_lockChanged.IsCompleted)
+        // A free lock is read again each time. A term that is refused leaves it as it was, so no event would follow.
+        if (_isTaken && !_lockChanged.IsCompleted)
         {
             return null;
         }
@@ -167,9 +169,8 @@ internal sealed class SingletonWatch(SingletonClass kind, string key)
                 _ = line.Changed.ContinueWith(_ => Signal(), TaskScheduler.Default);
             }
 
-            return _freeSince = Contender.AllOf(line.Value?.Names ?? []).Count > 0
-                ? null
-                : _freeSince ?? _clock.GetTimestamp();
+            _isTaken = Contender.AllOf(line.Value?.Names ?? []).Count > 0;
+            return _freeSince = _isTaken ? null : _freeSince ?? _clock.GetTimestamp();
         }
         finally
         {

@@ -1,3 +1,4 @@
+using System.Text;
 using Orleans.Coord.Client;
 using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Jute;
@@ -40,6 +41,12 @@ internal sealed class SingletonZnodes(CoordClient client, SingletonPaths paths, 
     /// <summary>Creates the state's znode, which the lock would leave open. Returns false without the key.</summary>
     public async Task<bool> PrepareAsync(bool isKeyed, IReadOnlyList<Acl> acl, CancellationToken cancellationToken)
     {
+        // A grain can be called with any key, also with one that nobody could add.
+        if (isKeyed && Encoding.UTF8.GetByteCount(key) > WorkKeys.MaxKeyBytes)
+        {
+            return false;
+        }
+
         Task<Stat?> state = client.ExistsAsync(_state, cancellationToken);
         state.Forget();
         if (isKeyed)

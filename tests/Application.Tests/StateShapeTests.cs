@@ -180,8 +180,35 @@ public sealed class StateShapeTests(TwoSilos silos) : IClassFixture<TwoSilos>
         Exception doubt = Assert.Throws<InvalidOperationException>(() => Decode(moved.Replace("Lamp", "Light")));
         Assert.Contains("Old.Light", doubt.Message, StringComparison.Ordinal);
 
+        // A newer version has stored a subclass that this one lacks. As a plain Box it would lose its gold.
+        doubt = Assert.Throws<InvalidOperationException>(
+            () => Decode("""{"Boxes":[{"$type":"New.Chest, New","Label":"a","Gold":3}]}"""));
+        Assert.Contains("New.Chest", doubt.Message, StringComparison.Ordinal);
+        Assert.Equal(2, Decode("""{"$type":"Old.Rack, Old","Price":2,"Dropped":3}""").Price);
+
         Shelf Decode(string stored) =>
             (Shelf)Call<Shelf>("Decode", (ReadOnlyMemory<byte>)Encoding.UTF8.GetBytes(stored), Services);
+    }
+
+    [Fact]
+    public void A_copy_with_a_moved_subclass_is_not_read_as_its_base_class()
+    {
+        Serializer binary = Services.GetRequiredService<Serializer>();
+        var state = new Shelf { Thing = new Lamp { Watts = 40 } };
+        string json = Services.GetRequiredService<IGrainStorageSerializer>().Serialize(state).ToString();
+        byte[] copy = binary.SerializeToArray(state);
+        Assert.IsType<Lamp>(Decode(json.Replace("Shelf", "Rack").Replace("40", "0")).Thing);
+
+        copy[copy.AsSpan().IndexOf("Application.Tests.Lamp"u8)] = (byte)'X';
+        Assert.IsType<Thing>(binary.Deserialize<Shelf>(copy)?.Thing);
+        Exception refusal = Assert.Throws<InvalidOperationException>(
+            () => Decode(json.Replace("Application.Tests.Lamp", "Xpplication.Tests.Lamp")));
+        Assert.Contains("Xpplication.Tests.Lamp", refusal.Message, StringComparison.Ordinal);
+
+        Shelf Decode(string stored) => (Shelf)Call<Shelf>(
+            "Decode",
+            (ReadOnlyMemory<byte>)Encoding.UTF8.GetBytes($"{stored}\n/*exact {Convert.ToBase64String(copy)}*/"),
+            Services);
     }
 
     // The codec is internal, and a run of a singleton for each shape would take minutes.

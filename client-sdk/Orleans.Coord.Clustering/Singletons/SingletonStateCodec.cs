@@ -1,6 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Serialization;
+using Orleans.Serialization.TypeSystem;
 using Orleans.Storage;
 
 namespace Orleans.Coord.Clustering;
@@ -75,7 +76,13 @@ internal sealed class SingletonStateCodec<TState>(Type grain, IServiceProvider s
         }
 
         byte[] copy = FromBase64(bytes[(start + CopyBegins.Length)..^CopyEnds.Length]);
-        return TryReadJson(data[..start], copy, out TState? read) ? read : _binary.Deserialize<TState>(copy);
+        if (TryReadJson(data[..start], copy, out TState? read))
+        {
+            return read;
+        }
+
+        RenamedTypes.CheckCopy(bytes[..start], copy, services.GetRequiredService<TypeConverter>());
+        return _binary.Deserialize<TState>(copy);
     }
 
     private static byte[] ToBase64(byte[] bytes) => Encoding.ASCII.GetBytes(Convert.ToBase64String(bytes));

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -16,7 +15,6 @@ namespace Orleans.Coord.SiloHost.Tests;
 public sealed class NamespaceGrainTests : IAsyncLifetime
 {
     private const string Name = "orders";
-    private const string Request = "/zookeeper/config/grid-request";
 
     private readonly string _folder = Directory.CreateTempSubdirectory("coord-grid-").FullName;
     private readonly List<(CoordSettings Settings, SiloComposition Silo)> _silos = [];
@@ -147,9 +145,6 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
         CoordClientOptions options = Options(null);
         options.Auth.Add(CoordAuth.Digest("super", "secret"));
         await using CoordClient client = await CoordClient.ConnectAsync(options);
-        await client.CreateAsync(
-            Request, Encoding.UTF8.GetBytes($"{{\"name\":\"{Name}\",{fields}}}"), CreateMode.Ephemeral);
-        await Eventually.TrueAsync(async () => (await client.GetAsync(Request)).Stat.Version > 0, "it is answered");
-        Assert.DoesNotContain("refusal", (await client.GetAsync(Request)).GetText(), StringComparison.Ordinal);
+        await PlannerRequest.GrantAsync(client, "/zookeeper/config/grid-request", $"{{\"name\":\"{Name}\",{fields}}}");
     }
 }

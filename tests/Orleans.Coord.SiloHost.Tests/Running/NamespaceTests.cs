@@ -1,5 +1,4 @@
 using System.Net;
-using System.Text;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -221,9 +220,6 @@ public sealed class NamespaceTests : IAsyncLifetime
     private async Task CreateAsync(string fields)
     {
         await using CoordClient client = await CoordClient.ConnectAsync(Options(null));
-        await client.CreateAsync(
-            Request, Encoding.UTF8.GetBytes($"{{\"action\":\"Create\",\"members\":1,{fields}}}"), CreateMode.Ephemeral);
-        await Eventually.TrueAsync(async () => (await client.GetAsync(Request)).Stat.Version > 0, "it is answered");
-        Assert.DoesNotContain("refusal", (await client.GetAsync(Request)).GetText(), StringComparison.Ordinal);
+        await PlannerRequest.GrantAsync(client, Request, $"{{\"action\":\"Create\",\"members\":1,{fields}}}");
     }
 }

@@ -28,15 +28,12 @@ internal interface IHeartbeatGrain : IGrainWithIntegerKey
 }
 
 /// <inheritdoc cref="IHeartbeatGrain"/>
-[GrainType(Name)]
+[GrainType("coord.heartbeats")]
 [PinnedPlacement]
 [GrainDirectory(EchoDirectory.Name)]
 [Immovable]
 internal sealed class HeartbeatGrain(IGrainContext context) : IGrainBase, IHeartbeatGrain, IIncomingGrainCallFilter
 {
-    /// <summary>The name of this class in a silo's manifest.</summary>
-    public const string Name = "coord.heartbeats";
-
     private readonly IGridSilo _grid = context.ActivationServices.GetRequiredService<IGridSilo>();
     private readonly HeartbeatLinks _links = context.ActivationServices.GetRequiredService<HeartbeatLinks>();
 

@@ -11,13 +11,9 @@ namespace Orleans.Coord.Grains.Links;
 /// <param name="self">This silo's id.</param>
 /// <param name="grains">Reaches the other silos.</param>
 /// <param name="silos">Finds them.</param>
-/// <param name="manifests">Say which grains they have.</param>
 /// <param name="inOneRound">Runs work that posts to many members, and then their turns.</param>
-internal sealed class HeartbeatLinks(
-    int self, IGrainFactory grains, ReplicaSilos silos, IClusterManifestProvider manifests, Action<Action> inOneRound)
+internal sealed class HeartbeatLinks(int self, IGrainFactory grains, ReplicaSilos silos, Action<Action> inOneRound)
 {
-    private static readonly GrainType _grainType = GrainType.Create(HeartbeatGrain.Name);
-
     // The links on which this thread has queued since it began to run turns together; null if it does not.
     [ThreadStatic]
     private static List<Link>? _held;
@@ -39,7 +35,7 @@ internal sealed class HeartbeatLinks(
         }
     }
 
-    /// <summary>The link to the silo of a member's grain; null if that silo is not active, or lacks it.</summary>
+    /// <summary>The link to the silo of a member's grain; null if that silo is not active.</summary>
     public Link? To(long memberKey)
     {
         byte id = (byte)(memberKey >> 8);
@@ -54,9 +50,7 @@ internal sealed class HeartbeatLinks(
         }
 
         // If two threads make one, each of them works.
-        return manifests.Current.Silos.TryGetValue(silo, out var manifest) && manifest.Grains.ContainsKey(_grainType)
-            ? _links[id] = new Link(silo, grains.GetGrain<IHeartbeatGrain>((id << 8) | self))
-            : null;
+        return _links[id] = new Link(silo, grains.GetGrain<IHeartbeatGrain>((id << 8) | self));
     }
 
     /// <summary>Makes one call at a time, with all that was queued during the one before.</summary>

@@ -28,12 +28,7 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
 
     private bool IsOfNamespace => GridKeys.Contains(this.GetPrimaryKeyLong());
 
-    /// <summary>Only silos speak for members. Their calls come from the client that each silo has inside.</summary>
-    public Task Invoke(IIncomingGrainCallContext context) =>
-        GridKeys.IsFromSilo(context)
-            ? context.Invoke()
-            : throw new ReplicaRefusedException(
-                "Only silos may send messages to a replica. Clients use IZnodeGrain or ISessionGrain.");
+    public Task Invoke(IIncomingGrainCallContext context) => GridKeys.OnlyFromSilos(context);
 
     public Task ReceiveAsync(byte from, ulong incarnation, long generation, ulong run, long lastIndex, byte[] envelopes)
     {

@@ -64,8 +64,6 @@ internal sealed class OwnerSilo : IOwnerSilo
 
     public SiloAddress Self { get; }
 
-    public SiloAddress? Owner => _route.Owner;
-
     public SiloAddress? ServingOwner => _route is { IsOpen: true } route ? route.Owner : null;
 
     /// <summary>Where this silo's connections go now.</summary>

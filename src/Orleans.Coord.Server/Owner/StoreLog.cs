@@ -37,7 +37,7 @@ internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans,
     GatewayServer? IMovingReplica.Here => Replica?.Gateway;
 
     string IMovingReplica.Elsewhere =>
-        Trouble ?? $"The silo at {_silo!.Owner?.Endpoint.Address} owns the log. Ask at its admin port";
+        Trouble ?? $"The silo at {_silo!.Route.Owner?.Endpoint.Address} owns the log. Ask at its admin port";
 
     private string? Trouble => _silo is { } silo ? silo.Trouble : "This silo has not joined its Orleans cluster yet.";
 

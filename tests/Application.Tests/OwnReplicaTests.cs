@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Grains;
 using Orleans.Coord.Server;
 using Orleans.TestingHost;
 
@@ -52,6 +53,44 @@ public sealed class OwnReplicaTests
 
         // The last calls of the old connection may come late.
         Assert.InRange(_sessionCalls - before, 0, 10);
+    }
+
+    [Fact]
+    public async Task A_holder_is_told_while_the_turn_that_its_request_has_begun_hangs()
+    {
+        await using var cluster = new OwnCluster();
+        IHost member = await cluster.StartAsync(silo => silo.UseCoordCluster(cluster.Member).Services
+            .AddCoordGrainClient(static options => options.SessionTimeout = TimeSpan.FromSeconds(10)));
+        var source = member.Services.GetRequiredService<CoordDataSource>();
+        CancellationToken lost = (await source.CreateLock("/held").AcquireAsync().Soon()).HandleLostToken;
+        CoordClient client = await source.GetAsync();
+        object mailbox = member.Services.GetRequiredService<LocalReplicas>().Own.Frontend;
+        var hangs = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var diskAnswers = new TaskCompletionSource();
+        try
+        {
+            while (!hangs.Task.IsCompleted)
+            {
+                // The silo sets this hook too, soon after its start.
+                mailbox.GetType().GetProperty("AfterTurn")!.SetValue(mailbox, (Action<object>)HangOnThePool);
+                await Task.WhenAny(client.ExistsAsync("/"), hangs.Task).Soon();
+            }
+
+            await Assert.ThrowsAsync<TaskCanceledException>(() => Task.Delay(TimeSpan.FromMinutes(1), lost));
+        }
+        finally
+        {
+            diskAnswers.SetResult();
+        }
+
+        // A session's writer runs on the pool.
+        void HangOnThePool(object replica)
+        {
+            if (Thread.CurrentThread.IsThreadPoolThread && hangs.TrySetResult())
+            {
+                diskAnswers.Task.Wait();
+            }
+        }
     }
 
     [Fact]

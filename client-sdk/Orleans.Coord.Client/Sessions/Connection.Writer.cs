@@ -17,6 +17,7 @@ internal sealed partial class Connection
     private readonly ArmedWatches _armed;
     private readonly SentRequests _sent = new();
     private readonly WriteWindow _writes;
+    private Action? _writeQueued;
     private int _flushScheduled;
     private bool _sendPending;
     private bool _pingDue;
@@ -62,11 +63,7 @@ internal sealed partial class Connection
         bool again = true;
         while (again)
         {
-            lock (_writeGate)
-            {
-                WriteQueued();
-            }
-
+            _transport.RunWriter(_writeQueued ??= WriteQueued);
             Interlocked.Exchange(ref _flushScheduled, 0);
             again = !_dead && !Volatile.Read(ref _sendPending) && !_session.QueueIsEmpty && !MustWait()
                 && Interlocked.Exchange(ref _flushScheduled, 1) == 0;
@@ -96,9 +93,12 @@ internal sealed partial class Connection
 
     private void WriteQueued()
     {
-        while (TryWriteBatch())
+        lock (_writeGate)
         {
-            // More may have been queued meanwhile.
+            while (TryWriteBatch())
+            {
+                // More may have been queued meanwhile.
+            }
         }
     }
 

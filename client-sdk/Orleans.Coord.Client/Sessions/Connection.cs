@@ -39,11 +39,7 @@ internal sealed partial class Connection : IThreadPoolWorkItem
     /// <summary>Sends the preamble on the caller's thread, because the pool may be starved.</summary>
     public void Start()
     {
-        lock (_writeGate)
-        {
-            WriteQueued();
-        }
-
+        WriteQueued();
         _ = ReadAsync();
     }
 

@@ -24,6 +24,9 @@ internal abstract class Transport : IDisposable
     /// <summary>Sends whole frames. It completes at once, unless earlier ones still wait.</summary>
     public abstract ValueTask SendAsync(ReadOnlyMemory<byte> frames);
 
+    /// <summary>Runs a writer of the pool. The other end may use its thread once the writer has returned.</summary>
+    public virtual void RunWriter(Action write) => write();
+
     /// <summary>Completes when there may be something to receive. It takes no bytes.</summary>
     public abstract ValueTask<int> WaitAsync();
 

@@ -12,6 +12,10 @@ namespace Orleans.Coord.Server.Sessions;
 /// Connects a session of the SDK to a replica in this process. The thread that sends also posts to the replica, so
 /// heartbeats need no thread of the pool.
 /// </summary>
+/// <remarks>
+/// A post never runs a turn here, because a turn may wait for the disk. The SDK calls with its locks held, and the one
+/// thread that tells all holders in this process of a lost lock needs those too.
+/// </remarks>
 internal sealed class OwnReplicaTransport : MemoryTransport, IOutputSink
 {
     private readonly ReplicaConnection _connection;
@@ -44,13 +48,15 @@ internal sealed class OwnReplicaTransport : MemoryTransport, IOutputSink
     public override int Receive(Span<byte> buffer)
     {
         int count = base.Receive(buffer);
-        Post(_countOutput);
+        Round.RunAside(_countOutput);
         return count;
     }
 
+    public override void RunWriter(Action write) => Round.Run(write);
+
     public override void Dispose()
     {
-        Post(_connection.Abort);
+        Round.RunAside(_connection.Abort);
         base.Dispose();
     }
 
@@ -64,34 +70,21 @@ internal sealed class OwnReplicaTransport : MemoryTransport, IOutputSink
         if (scan.Bytes != frames.Length || _connection.IsClosed)
         {
             // As at a port, a request that is too large ends the connection.
-            Post(_connection.Abort);
+            Round.RunAside(_connection.Abort);
             return Task.CompletedTask;
         }
 
         if (_hasConnected)
         {
-            Post(() => _connection.Post(frames, scan.Frames));
+            Round.RunAside(() => _connection.Post(frames, scan.Frames));
         }
         else
         {
             _hasConnected = true;
-            Post(() => _connection.Connect(ConnectRequest.TryRead(frames.AsSpan(FrameDecoder.PrefixBytes))!));
+            ConnectRequest request = ConnectRequest.TryRead(frames.AsSpan(FrameDecoder.PrefixBytes))!;
+            Round.RunAside(() => _connection.Connect(request));
         }
 
         return _connection.WaitForRoomAsync();
-    }
-
-    // A post may run a turn, and a turn may wait for the disk. The SDK's own threads must not wait with it, because
-    // they tell the holders of all sessions in this process that a lock is lost.
-    private static void Post(Action post)
-    {
-        if (Thread.CurrentThread.IsThreadPoolThread)
-        {
-            post();
-        }
-        else
-        {
-            Round.RunAside(post);
-        }
     }
 }

@@ -69,8 +69,18 @@ internal static class Round
     /// <summary>Runs work as one round.</summary>
     public static void Run(Action work) => Run(work, aside: false);
 
-    /// <summary>Does the same, but leaves all turns to the replicas' own threads.</summary>
-    public static void RunAside(Action work) => Run(work, aside: true);
+    /// <summary>Leaves the turns to this thread's open round, or else to the replicas' own threads.</summary>
+    public static void RunAside(Action work)
+    {
+        if (_state.IsOpen)
+        {
+            work();
+        }
+        else
+        {
+            Run(work, aside: true);
+        }
+    }
 
     private static void Run(Action work, bool aside)
     {

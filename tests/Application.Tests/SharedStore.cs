@@ -182,6 +182,7 @@ internal sealed class StoreCluster : IAsyncDisposable
                 Coord(coord);
             }));
         });
+        builder.ConfigureClient(static client => client.Services.AddCoordGrainClient());
         _cluster = builder.Build();
     }
 

@@ -215,9 +215,11 @@ internal sealed class SessionGrain
             ?? throw new ReplicaRefusedException("The first frame is not a connect request.");
         _connection!.Origin = Place.Client!;
         _connection.IsOfSilo = Place.IsOfSilo;
-        if (RequestContext.Get(GatewayConnections.ContextKey) is string names)
+        IServiceProvider silo = GrainContext.ActivationServices;
+        // With a store there is no disconnect grace, because a take-over lasts longer.
+        if (RequestContext.Get(GatewayConnections.ContextKey) is string names && silo.GetService<IOwnerSilo>() is null)
         {
-            GatewayConnections clients = GrainContext.ActivationServices.GetRequiredService<GatewayConnections>();
+            GatewayConnections clients = silo.GetRequiredService<GatewayConnections>();
             CancellationToken closed = default;
             if (names.Split(' ').Any(name => clients.Open.TryGetValue(name, out closed)))
             {

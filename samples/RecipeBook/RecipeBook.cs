@@ -115,6 +115,13 @@ internal abstract class RecipeBook
     {
         builder.Services.AddCoordClient();
         builder.Services.AddCoordJob<Report>("Report", "0 3 * * *", job => job.TimeZone = "Europe/Berlin");
+        builder.Services.AddCoordJobByKey<Invoice>("Invoice");
+    }
+
+    public async Task JobsByKeyAsync(CoordJobs jobs, string tenant)
+    {
+        await jobs.ScheduleAsync("Invoice", tenant, "0 6 1 * *", "Asia/Tokyo");   // adds or changes the key
+        await jobs.RemoveAsync("Invoice", tenant);                                // cancels its run, too
     }
 
     public CoordQueue QueueWithRetries(CoordClient client)
@@ -281,4 +288,10 @@ internal abstract class RecipeBook
         protected override Task LeadAsync(CoordHandle leadership, CancellationToken lost) =>
             Task.Delay(Timeout.Infinite, lost);
     }
+}
+
+public sealed class Invoice : ICoordJob
+{
+    public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
+        Console.Out.WriteLineAsync($"invoice for {run.Key}");
 }

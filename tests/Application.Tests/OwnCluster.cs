@@ -63,7 +63,7 @@ internal sealed class OwnCluster : IAsyncDisposable
         }
     }
 
-    /// <summary>Why a silo does not start. The refusal must come before Orleans runs what it would never stop.</summary>
+    /// <summary>Why a silo does not start. The refusal must come before Orleans runs what it never stops.</summary>
     public async Task<string> RefusalAsync(Action<ISiloBuilder> configure, params string[] arguments)
     {
         var stage = new RuntimeServicesStage();

@@ -16,8 +16,8 @@ public sealed class DependencyRuleTests
         ["Consensus"] = ["Primitives"],
         ["Tree"] = ["Primitives", "Jute"],
         ["Replication"] = ["Primitives", "Jute", "Consensus", "Tree"],
-        ["Wal"] = ["Primitives", "Consensus", "Tree", "Replication"],
-        ["Diagnostics"] = ["Primitives", "Jute", "Client", "Client.Hosting"],
+        ["Wal"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication"],
+        ["Diagnostics"] = ["Primitives", "Jute", "Client", "Recipes", "Client.Hosting"],
         ["Gateway"] = ["Primitives", "Jute", "Replication"],
         ["Tcp"] = ["Primitives", "Jute", "Replication"],
         ["Grains.Abstractions"] = ["Primitives"],
@@ -30,7 +30,7 @@ public sealed class DependencyRuleTests
         ["Server"] =
         [
             "Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Gateway", "Tcp", "Grains",
-            "Grains.Abstractions", "Membership", "Runtime", "Client", "Client.Grains", "Clustering",
+            "Grains.Abstractions", "Membership", "Runtime", "Client", "Client.Grains", "Client.Hosting", "Clustering",
         ],
         ["Postgres"] = ["Tcp", "Grains", "Grains.Abstractions", "Runtime", "Server"],
         ["Migration"] = ["Primitives", "Jute", "Consensus", "Tree", "Replication", "Wal", "Runtime", "Client", "Cli"],

@@ -41,16 +41,7 @@ ORLEANS = [f"Microsoft.Orleans.{name}" for name in ("Server", "Client", "Connect
 LOWEST = {**dict.fromkeys([*ORLEANS, "Microsoft.Orleans.TestingHost"], "10.2.2"), "Npgsql": "8.0.3",
           "DistributedLock.Core": "1.0.8", "Microsoft.Extensions.ServiceDiscovery": "8.2.2",
           "OpenTelemetry.Api": "1.15.3"}
-PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup>
-    <OutputType>Exe</OutputType>
-    <TargetFramework>$(CoordFramework)</TargetFramework>
-    <ImplicitUsings>enable</ImplicitUsings>
-    <Nullable>enable</Nullable>
-  </PropertyGroup>
-  <ItemGroup>{references}</ItemGroup>
-</Project>
-"""
+PROJECT = (applications.HERE / "versions/guest.csproj").read_text()
 
 
 def newest(*names):
@@ -67,8 +58,8 @@ def published(program, framework, ours, theirs):
         folder = Path(text) / "guest"
         folder.mkdir()
         named = {**{f"Orleans.Coord.{name}": packages.version() for name in ours}, **theirs}
-        (folder / "guest.csproj").write_text(PROJECT.format(references="".join(
-            f'<PackageReference Include="{name}" Version="[{version}]" />' for name, version in named.items())))
+        (folder / "guest.csproj").write_text(re.sub("<!--.*-->", "".join(
+            f'<PackageReference Include="{name}" Version="[{version}]" />' for name, version in named.items()), PROJECT))
         (folder / "Program.cs").write_text(program)
         applications.publish(folder, framework)
         yield folder

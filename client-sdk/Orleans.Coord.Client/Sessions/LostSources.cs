@@ -1,8 +1,8 @@
 namespace Orleans.Coord.Client;
 
 /// <summary>
-/// Cancellation sources that are cancelled with the session. A source linked to the session's token would be one of that
-/// token's callbacks, and would wait for any other that blocks.
+/// Cancellation sources that are cancelled with the session. A source linked to the session's token would be one of
+/// that token's callbacks, and would wait for any other that blocks.
 /// </summary>
 /// <param name="session">The source of the session's own token, which is cancelled first.</param>
 internal sealed class LostSources(CancellationTokenSource session)

@@ -176,7 +176,8 @@ internal static class ExportCommand
         List<DumpedZnode> others = [];
         foreach (DumpedZnode znode in znodes.Where(one => writer.Skipped > 0 && LiveZooKeeper.IsWithin(one.Below, top)))
         {
-            Client.ZnodeData present = await target.AskAsync((client, limit) => client.GetAsync(znode.Below, limit), default);
+            Client.ZnodeData present =
+                await target.AskAsync((client, limit) => client.GetAsync(znode.Below, limit), default);
             others.AddRange(present.Data.Span.SequenceEqual(znode.Data.Span) ? [] : [znode]);
         }
 

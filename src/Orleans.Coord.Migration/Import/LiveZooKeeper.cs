@@ -16,8 +16,8 @@ namespace Orleans.Coord.Migration.Import;
 /// <param name="mirror">What is known about it.</param>
 /// <param name="top">Reads only what is at, above and below this path.</param>
 /// <param name="progress">Shown to the operator.</param>
-internal sealed class LiveZooKeeper(ZooKeeperConnection connection, LiveMirror mirror, string top, ProgressLine progress)
-    : IDisposable
+internal sealed class LiveZooKeeper(
+    ZooKeeperConnection connection, LiveMirror mirror, string top, ProgressLine progress) : IDisposable
 {
     /// <summary>What stands between a silo and the name of a namespace.</summary>
     public const string NamespaceMark = ";Namespace=";

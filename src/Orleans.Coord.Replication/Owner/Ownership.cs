@@ -117,7 +117,7 @@ internal sealed class Ownership(OwnerNote own)
     /// </summary>
     public OwnerNote Claim => own with { Level = Head?.Note.Level ?? own.Level };
 
-    /// <summary>Whether other silos should take the log first, because they could not use it through this one.</summary>
+    /// <summary>Whether other silos should take the log first, because they cannot use it through this one.</summary>
     public bool GivesWay { get; set; }
 
     /// <summary>An epoch whose owner cannot serve this silo. It is replaced although it lives. 0 for none.</summary>

@@ -19,7 +19,7 @@ public sealed class LivenessFaultTests
         ["Broken proxy for Orleans' port"] =
             new() { PortRefuses = true, Runs = true, IsHeard = true, KeepsSessions = true },
         ["Broken proxy for all ports"] = new() { PortRefuses = true, Runs = true },
-        ["Blocked thread pool"] = new() { IsHeard = true },
+        ["Blocked thread pool"] = new() { IsHeard = true, KeepsSessions = true },
         ["Lost quorum"] = new() { Runs = true, OutageEnds = TimeSpan.FromSeconds(30) },
     };
 

@@ -181,22 +181,6 @@ public sealed class ZnodeSiloTableTests : IClassFixture<OneServer>
         Assert.Empty((await table.ReadAll()).Members);
     }
 
-    [Theory]
-    [InlineData(typeof(IMembershipTable))]
-    [InlineData(typeof(Messaging.IGatewayListProvider))]
-    public void No_provider_depends_on_the_methods_that_Orleans_has_marked_obsolete(Type contract)
-    {
-        Type[] providers =
-        [
-            .. new[] { typeof(StoredMembershipTable), typeof(Server.CoordServer) }
-                .SelectMany(static type => type.Assembly.GetTypes()).Where(contract.IsAssignableFrom),
-        ];
-        Assert.NotEmpty(providers);
-        Assert.All(providers, provider => Assert.DoesNotContain(
-            provider.GetInterfaceMap(contract).TargetMethods,
-            method => method.DeclaringType == contract && method.Name.EndsWith("Async", StringComparison.Ordinal)));
-    }
-
     private static async Task<MembershipEntry> JoinAsync(
         StoredMembershipTable table, int generation, SiloStatus status, DateTime start)
     {

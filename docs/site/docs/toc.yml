@@ -90,15 +90,15 @@
       href: UPGRADING.md
     - name: Security
       href: SECURITY.md
-- name: From ZooKeeper
+- name: Move in
   expanded: true
   items:
-    - name: Moving
+    - name: From ZooKeeper
       href: MIGRATING.md
+    - name: Differences from ZooKeeper
+      href: DIVERGENCE.md
     - name: From another Orleans clustering
       href: MOVING-IN.md
-    - name: Differences
-      href: DIVERGENCE.md
 - name: How it works
   expanded: true
   items:

@@ -283,15 +283,15 @@ internal abstract class RecipeBook
             reports.WriteAsync(run.ScheduledFor, run.FencingToken, cancellationToken);
     }
 
+    public sealed class Invoice : ICoordJob
+    {
+        public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
+            Console.Out.WriteLineAsync($"invoice for {run.Key}");
+    }
+
     internal sealed class Scheduler(CoordDataSource source) : LeaderBackgroundService(source, "/election/scheduler")
     {
         protected override Task LeadAsync(CoordHandle leadership, CancellationToken lost) =>
             Task.Delay(Timeout.Infinite, lost);
     }
-}
-
-public sealed class Invoice : ICoordJob
-{
-    public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
-        Console.Out.WriteLineAsync($"invoice for {run.Key}");
 }

@@ -3,8 +3,8 @@ rem The same as ./coord, for Windows: builds the program in silo-host, and runs 
 setlocal
 set DOTNET_NOLOGO=1
 set DOTNET_CLI_TELEMETRY_OPTOUT=1
-set "program=%~dp0silo-host\bin\Release\net10.0\Orleans.Coord.SiloHost.dll"
-where dotnet >nul 2>nul || (echo coord: the .NET SDK 10 is not installed: get it from https://dot.net and try again 1>&2 & exit /b 1)
+set "program=%~dp0silo-host\bin\Release\net11.0\Orleans.Coord.SiloHost.dll"
+where dotnet >nul 2>nul || (echo coord: the .NET SDK 11 is not installed: get it from https://dot.net and try again 1>&2 & exit /b 1)
 if "%~1"=="test" goto test
 
 rem Only `up` looks for changed sources, because that takes some seconds.

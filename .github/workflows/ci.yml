@@ -17,7 +17,7 @@ jobs:
           global-json-file: global.json
       - run: sudo --preserve-env=PATH,DOTNET_ROOT .ci/run
 
-  # The tests build for .NET 10 only, but the packages also target .NET 8 and 9.
+  # The tests build for .NET 11 only, but the packages also target .NET 8 and 10.
   packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 30
@@ -51,7 +51,7 @@ jobs:
       - name: Three silos serve, and a dump is UTF-8
         run: |
           ./coord key new ensemble.key
-          $program = 'silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll'
+          $program = 'silo-host/bin/Release/net11.0/Orleans.Coord.SiloHost.dll'
           $silos = Start-Process dotnet -ArgumentList $program, 'up', '--nodes', '3' -PassThru -RedirectStandardOutput log
           try {
             for ($i = 0; $i -lt 180 -and -not (Select-String -Quiet '^ready ' log); $i++) { Start-Sleep 1 }

@@ -66,7 +66,7 @@ def leader_first(addresses):
 def generate(server, operation, *arguments):
     """One run of the load generator; error replies and lost servers end the comparison."""
     command = [
-        str(GENERATOR / "bin" / "Release" / "net10.0" / "coord-load"), operation, "--json",
+        str(GENERATOR / "bin" / "Release" / "net11.0" / "coord-load"), operation, "--json",
         "--server", ",".join(leader_first(server.addresses())), "--pid", ",".join(map(str, server.pids())),
         *map(str, arguments),
     ]

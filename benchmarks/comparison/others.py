@@ -161,7 +161,7 @@ class DotNext(Other):
 
     def command(self):
         ports = ",".join(str(member.port) for member in self.members)
-        return [str(RAFT / "bin" / "Release" / "net10.0" / RAFT.name), str(self.data), str(self.port), ports]
+        return [str(RAFT / "bin" / "Release" / "net11.0" / RAFT.name), str(self.data), str(self.port), ports]
 
     def spawn(self):
         with self.output.open("ab") as output:

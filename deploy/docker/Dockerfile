@@ -1,6 +1,6 @@
 # A silo in a container. Build it from the repository's root:
 #   docker build -f deploy/docker/Dockerfile -t coord .
-FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 ARG TARGETARCH
 WORKDIR /source
 COPY . .
@@ -8,10 +8,10 @@ RUN dotnet publish silo-host -c Release -a "$TARGETARCH" --self-contained false 
     && mkdir -p /data
 
 # Nothing runs here, so it needs no emulator. Its curl has brought Kerberos' libraries for the target's processor.
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS kerberos
+FROM mcr.microsoft.com/dotnet/sdk:11.0 AS kerberos
 
 # No shell and no package manager; it runs as an ordinary user.
-FROM mcr.microsoft.com/dotnet/aspnet:10.0-noble-chiseled
+FROM mcr.microsoft.com/dotnet/aspnet:11.0-resolute-chiseled
 COPY --from=kerberos /usr/lib/*/libgssapi_krb5.so.2* /usr/lib/*/libkrb5.so.3* /usr/lib/*/libk5crypto.so.3* \
     /usr/lib/*/libkrb5support.so.0* /usr/lib/*/libcom_err.so.2* /usr/lib/*/libkeyutils.so.1* /usr/lib/
 COPY --from=build /app /app

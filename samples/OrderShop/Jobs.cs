@@ -6,7 +6,7 @@ namespace OrderShop;
 internal sealed class Stock : ICoordJob
 {
     public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
-        Console.Out.WriteLineAsync($"stock counted for {run.ScheduledFor.ToUnixTimeSeconds()}");
+        Console.Out.WriteLineAsync($"stock counted for {run.ScheduledFor.ToUnixTimeSeconds()}", cancellationToken);
 }
 
 /// <summary>Writes a report each night. It takes as long as the setting <c>reportTime</c> says.</summary>

@@ -144,7 +144,8 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
             link.Finish();
         }
 
-        await Task.WhenAny(Task.WhenAll(running), Task.Delay(_context.Options.StopTimeout));
+        await Task.WhenAll(running).WaitAsync(_context.Options.StopTimeout)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         foreach (OutgoingLink link in _outgoing)
         {
             link.Abort();

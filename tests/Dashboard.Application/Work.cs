@@ -13,7 +13,8 @@ internal sealed class Stock : ICoordJob
 /// <summary>A job that runs only when somebody asks for it, and ends at once.</summary>
 internal sealed class Report : ICoordJob
 {
-    public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) => Console.Out.WriteLineAsync("report");
+    public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
+        Console.Out.WriteLineAsync("report", cancellationToken);
 }
 
 [GrainType("importer")]

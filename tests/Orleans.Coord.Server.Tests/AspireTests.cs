@@ -145,7 +145,7 @@ internal static class DocumentedAspire
     public static void Build(IDistributedApplicationBuilder builder)
     {
         IResourceBuilder<CoordResource> coord = builder.AddCoord("coord", members: 3);
-        builder.AddProject("billing", "../Billing/Billing.csproj").WithReference(coord).WaitFor(coord);
+        builder.AddDotnetProject("billing", "../Billing/Billing.csproj").WithReference(coord).WaitFor(coord);
     }
 
     public static void Build(HostApplicationBuilder builder)

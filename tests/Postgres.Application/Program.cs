@@ -23,6 +23,6 @@ namespace Postgres.Application
     internal sealed class Tick : ICoordJob
     {
         public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
-            Console.Out.WriteLineAsync("tick");
+            Console.Out.WriteLineAsync("tick".AsMemory(), cancellationToken);
     }
 }

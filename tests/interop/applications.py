@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Small applications that only use the packages, on .NET 8 and 10, while their server is killed and frozen."""
+"""Small applications that only use the packages, on .NET 8 and 11, while their server is killed and frozen."""
 
 import os
 import shutil
@@ -18,7 +18,7 @@ import servers
 import suite
 
 HERE = Path(__file__).resolve().parent / "applications"
-FRAMEWORKS = ("net8.0", "net10.0")
+FRAMEWORKS = ("net8.0", "net11.0")
 # Longer than a session lives by default.
 FROZEN_SECONDS = 12
 
@@ -219,7 +219,7 @@ def test_native(folder):
     assert compiler, "native code needs clang or gcc to link"
     (folder / "native").mkdir()
     folder = prepared(folder / "native", "console")
-    publish(folder, "net10.0", "-p:PublishAot=true", f"-p:CppCompilerAndLinker={compiler}",
+    publish(folder, "net11.0", "-p:PublishAot=true", f"-p:CppCompilerAndLinker={compiler}",
             "-p:TreatWarningsAsErrors=true", "-p:TrimmerSingleWarn=false")
     with servers.Server("coord") as server, Application(folder, server.address) as program:
         program.goes_on()
@@ -235,7 +235,7 @@ def test_app_host(folder):
     folder = prepared(folder / "aspire", "apphost")
     dotnet(folder / "Host", "build", "-c", "Release", "--nologo", "-v", "quiet", "-nodeReuse:false")
     ports = [servers.free_port() for _ in range(3)]
-    with samples.Sample("apphost", command=["dotnet", folder / "Host/bin/Release/net10.0/Host.dll"], environment={
+    with samples.Sample("apphost", command=["dotnet", folder / "Host/bin/Release/net11.0/Host.dll"], environment={
             "ASPNETCORE_URLS": f"http://127.0.0.1:{ports[0]}", "ASPIRE_ALLOW_UNSECURED_TRANSPORT": "true",
             "ASPIRE_DASHBOARD_OTLP_ENDPOINT_URL": f"http://127.0.0.1:{ports[1]}",
             "ASPIRE_RESOURCE_SERVICE_ENDPOINT_URL": f"http://127.0.0.1:{ports[2]}",

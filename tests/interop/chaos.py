@@ -19,12 +19,12 @@ import servers
 import suite
 import tools
 
-PROGRAM = servers.REPOSITORY / "tests/Orleans.Coord.Chaos/bin/Release/net10.0/coord-chaos.dll"
+PROGRAM = servers.REPOSITORY / "tests/Orleans.Coord.Chaos/bin/Release/net11.0/coord-chaos.dll"
 STOCK_CLIENT = servers.REPOSITORY / "tests/interop/stock_client.py"
 STOCK_HOLDERS = servers.REPOSITORY / "tests/interop/stock_holders.py"
-SILO = "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
-APPLICATION = "tests/Orleans.Coord.Chaos.Application/bin/Release/net10.0/ChaosApplication.dll"
-STORE_APPLICATION = "tests/Orleans.Coord.Chaos.Store/bin/Release/net10.0/ChaosStore.dll"
+SILO = "silo-host/bin/Release/net11.0/Orleans.Coord.SiloHost.dll"
+APPLICATION = "tests/Orleans.Coord.Chaos.Application/bin/Release/net11.0/ChaosApplication.dll"
+STORE_APPLICATION = "tests/Orleans.Coord.Chaos.Store/bin/Release/net11.0/ChaosStore.dll"
 # The programs that each shape runs. The last is its silo.
 PROGRAMS = {"standalone": [SILO], "program": [SILO], "application": [SILO, APPLICATION],
             "kept": [SILO, STORE_APPLICATION], "store": [STORE_APPLICATION]}

@@ -78,7 +78,7 @@ def tool():
     with _built:
         if _program is None:
             subprocess.run([servers.REPOSITORY / "coord", "ls", "--help"], check=True, stdout=subprocess.DEVNULL)
-            _program = ["dotnet", str(servers.REPOSITORY / "tools/Orleans.Coord.Cli/bin/Release/net10.0"
+            _program = ["dotnet", str(servers.REPOSITORY / "tools/Orleans.Coord.Cli/bin/Release/net11.0"
                                       / "Orleans.Coord.Cli.dll")]
         return _program
 

@@ -456,7 +456,7 @@ def record(name, checkout):
     def built(path):
         return checkout / path.relative_to(servers.REPOSITORY)
 
-    program = ["dotnet", str(checkout / "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll")]
+    program = ["dotnet", str(checkout / "silo-host/bin/Release/net11.0/Orleans.Coord.SiloHost.dll")]
     sample = built(servers.program_of(f"samples/{duties.SAMPLE}"))
     store_cluster.PROGRAM = built(store_cluster.PROGRAM)
     with tempfile.TemporaryDirectory() as temporary:

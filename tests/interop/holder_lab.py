@@ -22,7 +22,7 @@ import suite
 import zkwire
 
 HOLDER = servers.program_of("tests/Orleans.Coord.Holder")
-PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
+PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net11.0/Orleans.Coord.SiloHost.dll"
 # A session that no test outlives. If its lock moves, the grace has moved it.
 HOUR_MS = 3_600_000
 # After this time another server is asked, because this one may be frozen.

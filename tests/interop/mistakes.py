@@ -292,7 +292,7 @@ def test_removed_program():
     """silos go on after a deployment has removed the folder that they were started from"""
     for make in (servers.ensemble, servers.silos):
         members = make(3, [admin.FREELY], super_digest=admin.DIGEST)
-        release = shutil.copytree(servers.REPOSITORY / "silo-host/bin/Release/net10.0", members[0].folder / "release")
+        release = shutil.copytree(servers.REPOSITORY / "silo-host/bin/Release/net11.0", members[0].folder / "release")
         for member in members:
             member.program = ["env", "--chdir", release, "dotnet", release / "Orleans.Coord.SiloHost.dll"]
         with admin.running(members):

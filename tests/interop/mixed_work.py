@@ -31,7 +31,7 @@ def compile_with(sample, constant):
     done = subprocess.run(command, cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True)
     assert done.returncode == 0, done.stdout[-3000:]
-    return folder / "bin/Release/net10.0/MixedWork.dll"
+    return folder / "bin/Release/net11.0/MixedWork.dll"
 
 
 class Cluster(duties.Cluster):

@@ -27,7 +27,7 @@ import zkwire
 DEADLINE = 240
 NAMES = "abcdef"
 LIST = "a.example,b.example,c.example"
-PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
+PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net11.0/Orleans.Coord.SiloHost.dll"
 CLI = servers.program_of("tools/Orleans.Coord.Cli")
 SAMPLE = servers.program_of("samples/OwnCluster")
 CONTAINED = ["unshare", "--net", "--mount", "--propagation=private"]

@@ -18,13 +18,10 @@ PACKAGES = servers.REPOSITORY / "artifacts" / "packages"
 # The engine's assemblies, by the package that has them inside.
 ENGINE = {"Client": ("Jute", "Net"), "Clustering": ("Membership",),
           "Server": ("Consensus", "Gateway", "Grains", "Replication", "Runtime", "Tcp", "Tree", "Wal")}
-# .NET 9 takes their libraries for .NET 8.
-WITHOUT_NET9 = [f"Orleans.Coord.{name}" for name in (
+NAMES = [f"Orleans.Coord.{name}" for name in (
     "Grains.Abstractions", "Client.Grains", "Clustering", "Testing", "Aspire.Hosting", "Server", "Diagnostics",
-    "Postgres")]
-NAMES = WITHOUT_NET9 + [f"Orleans.Coord.{name}" for name in (
-    "Primitives", "Client", "Recipes", "Client.Hosting", "OpenTelemetry", "DistributedLock", "RateLimiting",
-    "ServiceDiscovery", "Aspire")]
+    "Postgres", "Primitives", "Client", "Recipes", "Client.Hosting", "OpenTelemetry", "DistributedLock",
+    "RateLimiting", "ServiceDiscovery", "Aspire")]
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk">
   <PropertyGroup>
     <OutputType>Exe</OutputType>
@@ -125,11 +122,11 @@ def test_contents(_):
             needed = set(re.findall(r'dependency id="(Orleans\.Coord[^"]*)', package.read(f"{name}.nuspec").decode()))
         assert needed <= made, (name, needed - made)
         for part in ENGINE.get(name.removeprefix("Orleans.Coord."), ()):
-            assert f"lib/net10.0/Orleans.Coord.{part}.dll" in files, (name, part, files)
-        for wanted in (f"lib/net10.0/{name}.dll", f"lib/net10.0/{name}.xml", "README.md", "icon.png"):
+            assert f"lib/net11.0/Orleans.Coord.{part}.dll" in files, (name, part, files)
+        for wanted in (f"lib/net11.0/{name}.dll", f"lib/net11.0/{name}.xml", "README.md", "icon.png"):
             assert wanted in files, (name, wanted, files)
         with zipfile.ZipFile(PACKAGES / f"{name}.{version()}.snupkg") as symbols:
-            assert f"lib/net10.0/{name}.pdb" in symbols.namelist(), name
+            assert f"lib/net11.0/{name}.pdb" in symbols.namelist(), name
 
 
 def test_first_lock(server):
@@ -159,13 +156,12 @@ def test_in_process(_):
 
 
 def test_frameworks(server):
-    """packages for .NET 8, 9 and 10: a program for each carries its runtime and takes its lock"""
+    """packages for earlier versions of .NET: a program for each carries its runtime and takes its lock"""
     pack()
-    for framework in ("net8.0", "net9.0"):
+    for framework, built_for in (("net8.0", "net8.0"), ("net9.0", "net8.0"), ("net10.0", "net10.0")):
         for name in NAMES:
             with zipfile.ZipFile(PACKAGES / f"{name}.{version()}.nupkg") as package:
-                library = f"lib/{'net8.0' if name in WITHOUT_NET9 else framework}/{name}.dll"
-                assert library in package.namelist(), (name, framework)
+                assert f"lib/{built_for}/{name}.dll" in package.namelist(), (name, framework)
         with tempfile.TemporaryDirectory() as text:
             folder = Path(text)
             dotnet(folder, "publish", "-r", "linux-x64", "--self-contained", "-o", str(folder / "out"),
@@ -192,10 +188,10 @@ def built(program, packages, *arguments, aot=True):
     with tempfile.TemporaryDirectory() as text:
         folder = Path(text)
         dotnet(folder, "build", program=program, packages=packages, aot=aot)
-        return run(["dotnet", str(folder / "bin/Release/net10.0/first.dll"), *map(str, arguments)], folder)
+        return run(["dotnet", str(folder / "bin/Release/net11.0/first.dll"), *map(str, arguments)], folder)
 
 
-def dotnet(folder, command, *options, program=PROGRAM, packages=("Recipes",), aot=True, framework="net10.0"):
+def dotnet(folder, command, *options, program=PROGRAM, packages=("Recipes",), aot=True, framework="net11.0"):
     """Builds or publishes a program in a new folder."""
     references = "".join(
         f'<PackageReference Include="{name}" Version="{version("ExtensionsVersion", "Directory.Packages.props")}" />'

@@ -24,7 +24,7 @@ import servers
 import suite
 import zkwire
 
-PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
+PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net11.0/Orleans.Coord.SiloHost.dll"
 Writer = runpy.run_path(str(Path(__file__).with_name("kill9")))["Writer"]
 IMAGE_BYTES = 512 << 20
 # Small files, so that cuts also meet new segments and snapshots.

@@ -17,7 +17,7 @@ import suite
 import tools
 from zkwire import HOST
 
-AZURITE = "azurite@3.37.0"
+AZURITE = "azurite@3.38.0"
 # What docs/GRAIN-STORAGE.md adds to the connection string for PostgreSQL.
 SAFE = "Application Name=coord;No Reset On Close=true;Connection Lifetime=5"
 # Holds for a row in the format of feature level 15.

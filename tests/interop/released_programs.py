@@ -46,6 +46,7 @@ def unpack():
     edit("templates/**/*.csproj", r'PackageReference Include="(Orleans\.Coord[^"]*)" Version="COORD_VERSION"',
          rf'ProjectReference Include="{servers.REPOSITORY}/client-sdk/\1/\1.csproj"')
     edit("templates/**/*.csproj", r' Version="', ' VersionOverride="')
+    edit("templates/**/*.csproj", "net10.0", "net11.0")
     follow_the_changelog()
 
 
@@ -62,14 +63,14 @@ def test_build():
     (OLD / "all.slnx").write_text(f"<Solution>{projects}</Solution>")
     # Projects outside a solution would be built in Debug.
     packages.run(["tools/build", str(OLD / "all.slnx"), "-p:ShouldUnsetParentConfigurationAndPlatform=false"])
-    samples.Sample.programs = {program.stem: program for folder in OLD.glob("samples/*/bin/Release/net10.0")
+    samples.Sample.programs = {program.stem: program for folder in OLD.glob("samples/*/bin/Release/net11.0")
                                for program in folder.glob(f"{folder.parents[2].name}.dll")}
     return f"{len(samples.Sample.programs)} samples"
 
 
 def test_template():
     """the template's own tests pass"""
-    [tests] = OLD.glob("templates/coord-worker/*/bin/Release/net10.0/CoordWorker.Tests.dll")
+    [tests] = OLD.glob("templates/coord-worker/*/bin/Release/net11.0/CoordWorker.Tests.dll")
     assert "Passed!" in packages.run(["dotnet", "test", str(tests)])
 
 

@@ -99,7 +99,7 @@ def build(*programs):
             built = max(file.stat().st_mtime if file.exists() else 0 for file in stamps)
             if program.exists() and built > _newest_source():
                 continue
-            # Of FOLDER/bin/Release/net10.0/NAME.dll.
+            # Of FOLDER/bin/Release/net11.0/NAME.dll.
             done = subprocess.run(["tools/build", program.parents[3]], cwd=REPOSITORY, stdin=subprocess.DEVNULL,
                                   stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
             assert done.returncode == 0, done.stdout[-3000:]
@@ -123,7 +123,7 @@ def _newest_source():
 
 def program_of(folder):
     """What the project of a folder is built into, whose name it bears."""
-    return REPOSITORY / folder / "bin/Release/net10.0" / f"{Path(folder).name}.dll"
+    return REPOSITORY / folder / "bin/Release/net11.0" / f"{Path(folder).name}.dll"
 
 
 def cpu_seconds(pid):

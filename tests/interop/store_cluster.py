@@ -19,7 +19,7 @@ import zkwire
 from zkwire import HOST
 
 PROGRAM = Path(os.environ.get("COORD_STORE_PROGRAM")
-               or servers.REPOSITORY / "tests/Orleans.Coord.Chaos.Store/bin/Release/net10.0/ChaosStore.dll")
+               or servers.REPOSITORY / "tests/Orleans.Coord.Chaos.Store/bin/Release/net11.0/ChaosStore.dll")
 LOGS = servers.REPOSITORY / "artifacts/chaos/stores"
 
 # Something that was acknowledged to a silo. The times are nanoseconds of the machine's monotonic clock.

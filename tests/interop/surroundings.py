@@ -15,7 +15,7 @@ import servers
 import sites
 import suite
 
-PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net10.0/Orleans.Coord.SiloHost.dll"
+PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net11.0/Orleans.Coord.SiloHost.dll"
 APPLICATION = servers.program_of("samples/OwnCluster")
 ROOM = [f"--set=Coord:NamespaceMemoryBytes={1 << 30}"]
 IN_SHOP = ("--namespace", "shop")

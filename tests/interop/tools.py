@@ -2,11 +2,19 @@
 
 import shutil
 import subprocess
+import tempfile
 import unittest
+from pathlib import Path
 
 import servers
 
 FOLDER = servers.REPOSITORY / "artifacts" / "tools"
+WINDOWS_RUNTIME = "11.0.1"
+DOWNLOAD = """<Project Sdk="Microsoft.NET.Sdk">
+  <PropertyGroup><TargetFramework>net11.0</TargetFramework></PropertyGroup>
+  <ItemGroup><PackageDownload Include="{packages}" Version="[{version}]" /></ItemGroup>
+</Project>
+"""
 
 
 def need(*programs):
@@ -26,8 +34,27 @@ def libraries(package, platform):
 
 
 def dotnet_for_windows(*packages):
-    """Windows' dotnet.exe, with these packages of conda-forge for .NET 10."""
-    return _fetch(packages[-1], "dotnet/dotnet.exe", "--platform=win-64", *(f"{name}=10" for name in packages))
+    """Windows' dotnet.exe, with these packages of conda-forge, and with the runtime that our programs are built for.
+
+    conda-forge has no .NET 11 for Windows. NuGet has its runtime, but neither dotnet.exe nor the SDK.
+    """
+    dotnet = _fetch(packages[-1], "dotnet/dotnet.exe", "--platform=win-64", *(f"{name}=10" for name in packages))
+    resolver = dotnet.parent / "host/fxr" / WINDOWS_RUNTIME
+    if not resolver.exists():
+        with tempfile.TemporaryDirectory() as text:
+            names = ("Microsoft.AspNetCore.App", "Microsoft.NETCore.App")
+            wanted = ";".join(f"{name}.Runtime.win-x64" for name in names)
+            Path(text, "runtime.csproj").write_text(DOWNLOAD.format(packages=wanted, version=WINDOWS_RUNTIME))
+            subprocess.run(["dotnet", "restore", "--packages", "got", "-v", "quiet"], cwd=text, check=True)
+            for name in names:
+                shared = dotnet.parent / "shared" / name / WINDOWS_RUNTIME
+                shared.mkdir(parents=True, exist_ok=True)
+                for file in Path(text).glob(f"got/{name.lower()}.runtime.win-x64/*/runtimes/**/*.*"):
+                    if file.is_file():
+                        shutil.copy(file, shared)
+        resolver.mkdir()
+        shutil.move(shared / "hostfxr.dll", resolver)
+    return dotnet
 
 
 def node_modules(package):

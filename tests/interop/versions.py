@@ -58,8 +58,8 @@ def published(program, framework, ours, theirs):
         folder = Path(text) / "guest"
         folder.mkdir()
         named = {**{f"Orleans.Coord.{name}": packages.version() for name in ours}, **theirs}
-        (folder / "guest.csproj").write_text(re.sub("<!--.*-->", "".join(
-            f'<PackageReference Include="{name}" Version="[{version}]" />' for name, version in named.items()), PROJECT))
+        listed = "".join(f'<PackageReference Include="{name}" Version="[{exact}]" />' for name, exact in named.items())
+        (folder / "guest.csproj").write_text(re.sub("<!--.*-->", listed, PROJECT))
         (folder / "Program.cs").write_text(program)
         applications.publish(folder, framework)
         yield folder
@@ -99,11 +99,11 @@ def test_dependencies():
 
 
 def test_clients():
-    """a client runs on the first release of the libraries of .NET 8, 9 and 10"""
+    """a client runs on the first release of the libraries of .NET 8 to 11"""
     libraries = ("Configuration", "DependencyInjection", "Diagnostics.HealthChecks", "Hosting.Abstractions",
                  "Logging.Abstractions")
     with servers.Server("coord") as server:
-        for major in (8, 9, 10):
+        for major in (8, 9, 10, 11):
             theirs = {f"Microsoft.Extensions.{name}": f"{major}.0.0" for name in libraries}
             theirs["System.Threading.RateLimiting"] = "8.0.0"
             with published(packages.HOST, f"net{major}.0", ["Client.Hosting", "RateLimiting"], theirs) as folder, \
@@ -123,12 +123,12 @@ def test_lowest_on_10():
 
 def test_newest():
     """the newest versions of all"""
-    with_orleans("net10.0", newest(*LOWEST, "Cronos", "Microsoft.Extensions.Hosting.Abstractions"))
+    with_orleans("net11.0", newest(*LOWEST, "Cronos"))
 
 
 def test_mixed():
     """an application that names only the newest Orleans server, and so gets the lowest of Orleans' other packages"""
-    with_orleans("net10.0", newest("Microsoft.Orleans.Server"))
+    with_orleans("net11.0", newest("Microsoft.Orleans.Server"))
 
 
 def main():

@@ -43,7 +43,8 @@ internal abstract class DashboardHost
     public virtual async Task<string?> WhyOldAsync(HttpContext context)
     {
         Task<bool> answered = SyncAsync();
-        return await Task.WhenAny(answered, Task.Delay(_patience)) == answered && await answered ? null
+        await ((Task)answered).WaitAsync(_patience).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return answered.IsCompleted && await answered ? null
             : "The coordination servers do not answer. They may lack a quorum, or the store that has their log may be "
                 + "down.";
 

@@ -93,7 +93,7 @@ internal static class BackupCommand
         catch (Exception e) when (e is StartupException or BackupException or Replication.StorageException
             or IOException or UnauthorizedAccessException)
         {
-            await Console.Error.WriteLineAsync("coord: " + e.Message);
+            await Console.Error.WriteLineAsync("coord: " + e.Message, CancellationToken.None);
             return 1;
         }
     }
@@ -114,7 +114,7 @@ internal static class BackupCommand
         {
             await Console.Error.WriteLineAsync(
                 "coord: that is the default tree. --namespace shows the backups of "
-                + string.Join(", ", spaces.Select(static one => one.Key)));
+                + string.Join(", ", spaces.Select(static one => one.Key)), cancelled);
         }
     }
 
@@ -181,7 +181,7 @@ internal static class BackupCommand
         if (places.Lines.Count > 1)
         {
             await Console.Error.WriteLineAsync(
-                $"coord: the backup has {places.Lines.Count} lines; reading {line.Name}");
+                $"coord: the backup has {places.Lines.Count} lines; reading {line.Name}", cancelled);
         }
 
         var reader = new ArchiveReader(

@@ -419,8 +419,14 @@ internal sealed class Archiver : IAsyncDisposable
     // The log keeps what is written during this work, which may take an hour.
     private async Task LimitLogDuringAsync(Task work, long archived, TimeSpan every)
     {
-        while (await Task.WhenAny(work, Task.Delay(every)) != work)
+        while (true)
         {
+            await work.WaitAsync(every).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (work.IsCompleted)
+            {
+                break;
+            }
+
             await TryReleaseLogAsync(archived);
         }
 

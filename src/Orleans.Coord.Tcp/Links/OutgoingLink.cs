@@ -116,7 +116,7 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
     {
         await _ending!.CancelAsync();
         Finish();
-        await Task.WhenAny(_running, Task.Delay(context.Options.StopTimeout));
+        await _running.WaitAsync(context.Options.StopTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Abort();
         await _running;
         _ending.Dispose();

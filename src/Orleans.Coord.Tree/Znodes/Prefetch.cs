@@ -120,7 +120,9 @@ public sealed class Prefetch
         Sum = sum;
     }
 
+#pragma warning disable CA1517 // The rule does not see the writes through `foreach (ref ...)`.
     private int FindBuckets(Span<Place> places)
+#pragma warning restore CA1517
     {
         int sum = 0;
         RecentFolders? recent = _folders.Recent;

@@ -165,7 +165,7 @@ public sealed class BackupTests : IDisposable
 
         slow.GoOn();
         await BackedUpAsync(silo, 1, last);
-        Assert.Equal(letsGo, silo.Told(1, 454).Any());
+        Assert.Equal(letsGo, silo.Told(1, 454).Count > 0);
     }
 
     [Fact]
@@ -188,7 +188,7 @@ public sealed class BackupTests : IDisposable
             client.Create($"/n{i}", 1_000_000);
         }
 
-        await Eventually.TrueAsync(() => silo.Told(1, 454).Any(), "the log to be let go");
+        await Eventually.TrueAsync(() => silo.Told(1, 454).Count > 0, "the log to be let go");
         int looks = full.Looks;
         await Eventually.TrueAsync(() => full.Looks > looks + 1, "another attempt");
         await Eventually.TrueAsync(
@@ -222,7 +222,7 @@ public sealed class BackupTests : IDisposable
 
         store.DuringUpload = static () => throw new TimeoutException("A library's own exception");
         client.Create("/last");
-        await Eventually.TrueAsync(() => silo.Told(1, 452).Any(), "a failure");
+        await Eventually.TrueAsync(() => silo.Told(1, 452).Count > 0, "a failure");
         int looks = store.Looks;
         await Eventually.TrueAsync(() => store.Looks > looks, "another attempt");
         Assert.Empty(silo.Told(1, 454));
@@ -245,7 +245,7 @@ public sealed class BackupTests : IDisposable
             client.Create($"/n{i}", 1_000_000);
         }
 
-        await Eventually.TrueAsync(() => silo.Told(1, 454).Any(), "the log to be let go");
+        await Eventually.TrueAsync(() => silo.Told(1, 454).Count > 0, "the log to be let go");
     }
 
     [Fact]
@@ -268,7 +268,7 @@ public sealed class BackupTests : IDisposable
 
             return replica.Machine.LastApplied;
         });
-        await Eventually.TrueAsync(() => silo.Told(1, 376).Any(), "new files");
+        await Eventually.TrueAsync(() => silo.Told(1, 376).Count > 0, "new files");
         await Eventually.TrueAsync(
             () => running.Replica.AskAsync(replica => replica.FirstReadable.Value > last), "a look at the log");
         await BackedUpAsync(silo, 1, client.Create("/second"));

@@ -100,6 +100,13 @@ public sealed class SingletonStartTests : IAsyncLifetime
         await RefusedAsync(stranger.CreateAsync($"{Root}/poller%2Fbob"));
         await RefusedAsync(stranger.DeleteAsync($"{Root}/classes/poller/keys/ann"));
 
+        // A lock that is asked for during its key's removal leaves such a znode.
+        CoordClient own = await host.Services.GetRequiredService<CoordDataSource>().GetAsync();
+        await own.CreateAsync($"{Root}/poller%2Fcid", mode: CreateMode.Container);
+        await host.Services.GetRequiredService<CoordSingletonKeys>().AddAsync(PollerGrain.Name, "cid");
+        await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IPollerGrain>("cid").AddAsync();
+        await RefusedAsync(stranger.SetAsync($"{Root}/poller%2Fcid", "{}"u8.ToArray()));
+
         static async Task RefusedAsync(Task write) =>
             Assert.Equal(CoordErrorCode.NoAuth, (await Assert.ThrowsAsync<CoordException>(() => write)).Code);
     }

@@ -227,9 +227,9 @@ public sealed class CoordJobs(CoordDataSource source)
         ],
     };
 
-    // The job that is to be paused may be what fills the tree.
+    // The job that is to be paused may be what fills the tree. Keys are many, so they leave a low disk's reserve alone.
     internal static CoordClient WithReserve(CoordClient client, string path) =>
-        client.UsingReserve(ReserveLevel.Cluster, path);
+        client.UsingReserve(JobState.IsKeyPath(path) ? ReserveLevel.State : ReserveLevel.Cluster, path);
 
     private static string PathOf(string name)
     {

@@ -94,7 +94,17 @@ internal sealed class SingletonTerm(SingletonClass kind, string key, Action<stri
     /// <summary>Reads the state. The session that got the lock has seen all writes of earlier holders.</summary>
     public async Task<ReadOnlyMemory<byte>> ReadStateAsync(CoordHandle hold, CancellationToken lost)
     {
-        ZnodeData? stored = await ((HeldZnode)hold).Client.ReadAsync(StatePath, lost).ConfigureAwait(false);
+        ICoordClient client = ((HeldZnode)hold).Client;
+        ZnodeData? stored = await client.ReadAsync(StatePath, lost).ConfigureAwait(false);
+
+        // If the key was removed and added again while a term asked for the lock, the lock has created this znode as
+        // its parent, without the protection of a login.
+        if (kind.IsKeyed && stored is { Data.IsEmpty: true, Stat.Aversion: 0 }
+            && _keeper.Acl != _keeper.Source.Options.DefaultAcl)
+        {
+            await client.TrySetAclAsync(StatePath, _keeper.Acl, aclVersion: 0, lost).ConfigureAwait(false);
+        }
+
         _stateBytes = stored?.Data.Length ?? 0;
         return stored?.Data ?? default;
     }

@@ -122,7 +122,13 @@ internal sealed class Database : IDisposable
         parts.ApplicationName = "coord";
         (parts.Pooling, parts.MinPoolSize, parts.MaxPoolSize) = (true, 0, 16);
         (parts.ConnectionIdleLifetime, parts.ConnectionPruningInterval) = (20, 10);
-        (parts.Enlist, parts.Multiplexing) = (false, false);
+        parts.Enlist = false;
+
+        // By its keyword, because Npgsql 11 has no such property any more.
+        if (parts.ContainsKey("Multiplexing"))
+        {
+            parts["Multiplexing"] = false;
+        }
 
         // A connection that has gone dark gives up its place in the pool before a holder gives up its lock.
         parts.CommandTimeout = 10;

@@ -43,7 +43,9 @@ public sealed class KeyTests
             () => impostor.Log.Has(212, "its ensemble key is not the same as this member's"), "the impostor finds out");
         await Eventually.TrueAsync(
             () => honest.Log.Has(212, "its ensemble key is not the same as this member's"), "the honest one too");
-        await Eventually.TrueAsync(() => honest.Log.Has(221, "key is not the same"), "the accepting side says why");
+
+        // The dialling side gives up before it shows its own certificate.
+        await Eventually.TrueAsync(() => honest.Log.Has(221, "Compare the ensemble key"), "the accepting side says so");
         await Eventually.TrueAsync(() => honest.Counters.ConnectionsMalformed >= 1, "it is counted");
         Assert.Equal(0, honest.Registry.Calls + impostor.Registry.Calls);
         Assert.False(honest.Transport.IsLinkedTo(new ReplicaId(2)));

@@ -5,8 +5,11 @@ namespace OrderShop;
 /// <summary>Counts the stock every other second, in one of the shops.</summary>
 internal sealed class Stock : ICoordJob
 {
-    public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
-        Console.Out.WriteLineAsync($"stock counted for {run.ScheduledFor.ToUnixTimeSeconds()}", cancellationToken);
+    public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken)
+    {
+        Console.WriteLine($"stock counted for {run.ScheduledFor.ToUnixTimeSeconds()}");
+        return Task.CompletedTask;
+    }
 }
 
 /// <summary>Writes a report each night. It takes as long as the setting <c>reportTime</c> says.</summary>

@@ -14,7 +14,7 @@ internal sealed class Stock : ICoordJob
 internal sealed class Report : ICoordJob
 {
     public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
-        Console.Out.WriteLineAsync("report", cancellationToken);
+        Console.Out.WriteLineAsync("report".AsMemory(), cancellationToken);
 }
 
 [GrainType("importer")]

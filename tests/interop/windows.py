@@ -81,7 +81,8 @@ def test_sdk(windows):
     clone = windows.folder / "clone"
     subprocess.run(["git", "clone", "--quiet", "--depth", "1", servers.REPOSITORY.as_uri(), clone], check=True)
     # Windows' SDK takes the packages that this machine has. It is another patch, so it may get a later one of its own.
-    packages.run(["dotnet", "restore", "Orleans.Coord.sln"])
+    for_sdk_10(clone)
+    packages.run(["dotnet", "restore", "Orleans.Coord.sln"], clone)
     folder = wine.path_of(wine.package_folder())
     settings = {"NUGET_PACKAGES": folder, "RestoreSources": folder, "NuGetAudit": "false",
                 "WarningsNotAsErrors": "NU1603"}
@@ -95,6 +96,17 @@ def test_sdk(windows):
         windows.run(*coord, "create", "/hello", "world", "--servers", f"{servers.HOST}:{port}", folder=clone)
         assert zkwire.Client(port).must(zkwire.get("/hello"))[4:9] == b"world"
         windows.end_processes()
+
+
+def for_sdk_10(clone):
+    """conda-forge has no newer SDK for Windows, so the clone is built for .NET 10."""
+    (clone / "global.json").unlink()
+    support = "tests/Orleans.Coord.TestSupport/Orleans.Coord.TestSupport.csproj"
+    logging = '<PackageReference Include="Microsoft.Extensions.Logging.Abstractions" />'
+    for name, old, new in (
+            ("Directory.Build.props", "net11.0", "net10.0"), ("coord.cmd", "net11.0", "net10.0"),
+            (support, "</ItemGroup>", logging + "</ItemGroup>")):
+        (clone / name).write_bytes((clone / name).read_bytes().replace(old.encode(), new.encode()))
 
 
 def replicas(windows):

@@ -93,7 +93,7 @@ internal static class BackupCommand
         catch (Exception e) when (e is StartupException or BackupException or Replication.StorageException
             or IOException or UnauthorizedAccessException)
         {
-            await Console.Error.WriteLineAsync("coord: " + e.Message, CancellationToken.None);
+            Console.Error.WriteLine("coord: " + e.Message);
             return 1;
         }
     }
@@ -112,9 +112,9 @@ internal static class BackupCommand
 
         if (name is null && await BackupPlaces.NamespacesAsync(PlaceOf(parsed), cancelled) is { Count: > 0 } spaces)
         {
-            await Console.Error.WriteLineAsync(
+            Console.Error.WriteLine(
                 "coord: that is the default tree. --namespace shows the backups of "
-                + string.Join(", ", spaces.Select(static one => one.Key)), cancelled);
+                + string.Join(", ", spaces.Select(static one => one.Key)));
         }
     }
 
@@ -180,8 +180,7 @@ internal static class BackupCommand
         Directory.CreateDirectory(Path.GetDirectoryName(scratch)!);
         if (places.Lines.Count > 1)
         {
-            await Console.Error.WriteLineAsync(
-                $"coord: the backup has {places.Lines.Count} lines; reading {line.Name}", cancelled);
+            Console.Error.WriteLine($"coord: the backup has {places.Lines.Count} lines; reading {line.Name}");
         }
 
         var reader = new ArchiveReader(

@@ -68,12 +68,15 @@ class Application(samples.Sample):
 
 def dotnet(folder, *command, framework=""):
     """Runs the SDK in a folder outside of this repository, with the packages of this build."""
-    return packages.run(
-        ["dotnet", *command], folder, NUGET_PACKAGES=str(folder.parent / "restored"), DOTNET_CLI_TELEMETRY_OPTOUT="1",
-        DOTNET_CLI_HOME=str(folder.parent / "home"),
-        RestoreAdditionalProjectSources=str(packages.PACKAGES),
-        RestoreFallbackFolders=str(Path.home() / ".nuget" / "packages"),
-        CoordVersion=packages.version(), CoordFramework=framework)
+    return packages.run(["dotnet", *command], folder, **surroundings(folder), CoordFramework=framework)
+
+
+def surroundings(folder):
+    return {"NUGET_PACKAGES": str(folder.parent / "restored"), "DOTNET_CLI_HOME": str(folder.parent / "home"),
+            "ASPIRE_HOME": str(folder.parent / "aspire"), "CoordVersion": packages.version(),
+            "DOTNET_CLI_TELEMETRY_OPTOUT": "1", "ASPIRE_CLI_TELEMETRY_OPTOUT": "1",
+            "RestoreAdditionalProjectSources": str(packages.PACKAGES),
+            "RestoreFallbackFolders": str(Path.home() / ".nuget" / "packages")}
 
 
 def publish(folder, framework, *options):
@@ -233,14 +236,19 @@ def test_app_host(folder):
     """an Aspire app host runs three servers, and an Orleans silo that keeps everything on them"""
     (folder / "aspire").mkdir()
     folder = prepared(folder / "aspire", "apphost")
-    dotnet(folder / "Host", "build", "-c", "Release", "--nologo", "-v", "quiet", "-nodeReuse:false")
+    dotnet(folder / "Host", "tool", "install", "Aspire.Cli", "--version", "17.0.0", "--tool-path", str(folder / "cli"))
+    dotnet(folder / "Host", "build", "-c", "Release", "--nologo", "-v", "quiet", "-nodeReuse:false",
+           f"-p:AspireCliPath={folder / 'cli/aspire'}")
     ports = [servers.free_port() for _ in range(3)]
     with samples.Sample("apphost", command=["dotnet", folder / "Host/bin/Release/net11.0/Host.dll"], environment={
             "ASPNETCORE_URLS": f"http://127.0.0.1:{ports[0]}", "ASPIRE_ALLOW_UNSECURED_TRANSPORT": "true",
             "ASPIRE_DASHBOARD_OTLP_ENDPOINT_URL": f"http://127.0.0.1:{ports[1]}",
             "ASPIRE_RESOURCE_SERVICE_ENDPOINT_URL": f"http://127.0.0.1:{ports[2]}",
-            "PROGRESS": str(folder / "progress")}) as host:
-        suite.eventually(lambda: (folder / "progress").exists(), f"the silo's sign in {host.lines[-20:]}", 180)
+            "PROGRESS": str(folder / "progress"), **surroundings(folder / "Host")}) as host:
+        try:
+            suite.eventually(lambda: (folder / "progress").exists(), "the silo's sign", 180)
+        except AssertionError as e:
+            raise AssertionError(f"{e}, after {host.lines[-20:]}") from None
         host.stop()
 
 

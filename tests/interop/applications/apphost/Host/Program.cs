@@ -5,7 +5,7 @@ var cluster = builder.AddOrleans("cluster")
     .WithClustering(coord)
     .WithGrainStorage("Default", coord)
     .WithReminders(coord);
-builder.AddProject<Projects.Silo>("silo")
+builder.AddDotnetProject("silo", "../Silo/Silo.csproj")
     .WithReference(cluster)
     .WaitFor(coord)
     .WithEnvironment("PROGRESS", Environment.GetEnvironmentVariable("PROGRESS"));

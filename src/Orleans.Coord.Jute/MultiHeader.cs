@@ -76,7 +76,7 @@ public static class MultiHeader
                 return !WatchedPathRequest.Read(ref reader).PathIsNull;
             default:
                 Invariant.Check(operation.Record == RequestRecord.FilteredList);
-                return !FilteredListRequest.Read(op, ref reader).PathIsNull;
+                return FilteredListRequest.Skip(op, ref reader);
         }
     }
 }

@@ -65,7 +65,7 @@ public sealed class OperationTests
 
     [Theory]
     [MemberData(nameof(Operations))]
-    public void A_record_is_written_as_it_was_read(OpCode code)
+    public void A_record_is_read_to_its_end(OpCode code)
     {
         var random = new SplitMix64((ulong)(int)code);
         for (int i = 0; i < 200; i++)
@@ -76,12 +76,10 @@ public sealed class OperationTests
                 return;
             }
 
-            var again = new JuteWriter();
             var reader = new JuteReader(body.Written);
-            Copy(code, ref reader, again);
+            Read(code, ref reader);
             Assert.False(reader.Failed);
             Assert.True(reader.Rest.IsEmpty);
-            Assert.Equal(body.Written.ToArray(), again.Written.ToArray());
         }
     }
 
@@ -99,7 +97,7 @@ public sealed class OperationTests
         FilteredListRequest.Write(writer, "/g", which: 2);
 
         var reader = new JuteReader(writer.Written);
-        Assert.Equal("/ä", Text(PathRequest.Read(ref reader).Path));
+        Assert.Equal("/ä", reader.ReadText());
         WatchedPathRequest watched = WatchedPathRequest.Read(ref reader);
         Assert.Equal(("/b", true), (Text(watched.Path), watched.Watch));
         NumberedPathRequest numbered = NumberedPathRequest.Read(ref reader);
@@ -112,8 +110,7 @@ public sealed class OperationTests
         Assert.Equal(("/e", 4), (Text(list.Path), list.Version));
         CreateRequest create = CreateRequest.Read(OpCode.CreateTtl, ref reader);
         Assert.Equal(("/f", 1, 5, 6L), (Text(create.Path), create.Data.Length, create.Flags, create.TtlMs));
-        FilteredListRequest filtered = FilteredListRequest.Read(OpCode.FilteredList, ref reader);
-        Assert.Equal(("/g", false, (byte)2), (Text(filtered.Path), filtered.Watch, filtered.Which));
+        Assert.Equal(("/g", false, (byte)2), (reader.ReadText(), reader.ReadBool(), reader.ReadByte()));
         Assert.True(reader.Rest.IsEmpty && !reader.Failed);
     }
 
@@ -207,39 +204,39 @@ public sealed class OperationTests
         MultiHeader.Write(body, OpCode.Error, done: true);
     }
 
-    private static void Copy(OpCode code, ref JuteReader reader, JuteWriter to)
+    private static void Read(OpCode code, ref JuteReader reader)
     {
         switch (Operation.Of(code).Record)
         {
             case RequestRecord.Path:
-                PathRequest.Read(ref reader).Write(to);
+                reader.ReadText();
                 break;
             case RequestRecord.WatchedPath:
-                WatchedPathRequest.Read(ref reader).Write(to);
+                WatchedPathRequest.Read(ref reader);
                 break;
             case RequestRecord.NumberedPath:
-                NumberedPathRequest.Read(ref reader).Write(to);
+                NumberedPathRequest.Read(ref reader);
                 break;
             case RequestRecord.Create:
-                CreateRequest.Read(code, ref reader).Write(to);
+                CreateRequest.Read(code, ref reader);
                 break;
             case RequestRecord.SetData:
-                SetDataRequest.Read(ref reader).Write(to);
+                SetDataRequest.Read(ref reader);
                 break;
             case RequestRecord.SetAcl:
-                SetAclRequest.Read(ref reader).Write(to);
+                SetAclRequest.Read(ref reader);
                 break;
             case RequestRecord.FilteredList:
-                FilteredListRequest.Read(code, ref reader).Write(to);
+                FilteredListRequest.Skip(code, ref reader);
                 break;
             case RequestRecord.CheckStat:
-                CheckStatRequest.Read(ref reader).Write(to);
+                CheckStatRequest.Read(ref reader);
                 break;
             case RequestRecord.Wrapped:
-                WrappedRequest.Read(code, ref reader).Write(code, to);
+                WrappedRequest.Read(code, ref reader);
                 break;
             case RequestRecord.Multi:
-                CopyMulti(ref reader, to);
+                ReadMulti(ref reader);
                 break;
             default:
                 Assert.Fail($"{code} has a record that this test does not know");
@@ -247,16 +244,13 @@ public sealed class OperationTests
         }
     }
 
-    private static void CopyMulti(ref JuteReader reader, JuteWriter to)
+    private static void ReadMulti(ref JuteReader reader)
     {
         for (OpCode part = MultiHeader.Read(ref reader); part != OpCode.Error; part = MultiHeader.Read(ref reader))
         {
             Assert.False(reader.Failed);
-            MultiHeader.Write(to, part, done: false);
-            Copy(part, ref reader, to);
+            Read(part, ref reader);
         }
-
-        MultiHeader.Write(to, OpCode.Error, done: true);
     }
 
     private static void WriteBuffer(JuteWriter body, SplitMix64 random, bool mayBeNull) => body.WriteBufferOrNull(

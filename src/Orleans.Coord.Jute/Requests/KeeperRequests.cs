@@ -1,64 +1,31 @@
 namespace Orleans.Coord.Jute;
 
-/// <summary>Body of ClickHouse Keeper's filtered lists. Reads in place.</summary>
-public readonly ref struct FilteredListRequest
+/// <summary>Body of ClickHouse Keeper's filtered lists.</summary>
+public static class FilteredListRequest
 {
-    /// <summary>Which of the two lists it is.</summary>
-    public OpCode Op { get; init; }
-
-    /// <summary>The path, UTF-8, not validated.</summary>
-    public ReadOnlySpan<byte> Path { get; init; }
-
-    /// <summary>Whether the path is null.</summary>
-    public bool PathIsNull { get; init; }
-
-    /// <summary>Whether to set a watch.</summary>
-    public bool Watch { get; init; }
-
-    /// <summary>0 for all children, 1 for the persistent ones, 2 for the ephemeral ones.</summary>
-    public byte Which { get; init; }
-
-    /// <summary>Whether the children's stats are wanted too.</summary>
-    public bool WithStats { get; init; }
-
-    /// <summary>Whether the children's data are wanted too.</summary>
-    public bool WithData { get; init; }
-
-    /// <summary>Reads the record. If that fails, the reader says so.</summary>
-    public static FilteredListRequest Read(OpCode op, ref JuteReader reader)
+    /// <summary>Skips the record, and returns whether it has a path. If that fails, the reader says so.</summary>
+    public static bool Skip(OpCode op, ref JuteReader reader)
     {
-        bool more = op == OpCode.FilteredListWithStatsAndData;
-        return new FilteredListRequest
+        bool hasPath = !WatchedPathRequest.Read(ref reader).PathIsNull;
+        reader.ReadByte();
+        if (op == OpCode.FilteredListWithStatsAndData)
         {
-            Op = op,
-            Path = reader.ReadBuffer(out bool isNull),
-            PathIsNull = isNull,
-            Watch = reader.ReadBool(),
-            Which = reader.ReadByte(),
-            WithStats = more && reader.ReadBool(),
-            WithData = more && reader.ReadBool(),
-        };
+            reader.ReadBool();
+            reader.ReadBool();
+        }
+
+        return hasPath;
     }
 
-    /// <summary>Writes the record of a list without stats, data and watch.</summary>
+    /// <summary>
+    /// Writes the record of a list without stats, data and watch. <paramref name="which"/> is 0 for all children, 1 for
+    /// the persistent ones, and 2 for the ephemeral ones.
+    /// </summary>
     public static void Write(JuteWriter writer, ReadOnlySpan<char> path, byte which)
     {
         writer.WriteString(path);
         writer.WriteBool(false);
         writer.WriteByte(which);
-    }
-
-    /// <summary>Writes the same record again.</summary>
-    public void Write(JuteWriter writer)
-    {
-        writer.WriteBufferOrNull(Path, PathIsNull);
-        writer.WriteBool(Watch);
-        writer.WriteByte(Which);
-        if (Op == OpCode.FilteredListWithStatsAndData)
-        {
-            writer.WriteBool(WithStats);
-            writer.WriteBool(WithData);
-        }
     }
 }
 
@@ -86,7 +53,7 @@ public readonly ref struct CheckStatRequest
         Expected = reader.ReadStat(),
     };
 
-    /// <summary>Writes the same record again.</summary>
+    /// <summary>Writes the record.</summary>
     public void Write(JuteWriter writer)
     {
         writer.WriteBufferOrNull(Path, PathIsNull);

@@ -1,26 +1,10 @@
 namespace Orleans.Coord.Jute;
 
-/// <summary>A body that is only a path. Reads in place.</summary>
-public readonly ref struct PathRequest
+/// <summary>A body that is only a path.</summary>
+public static class PathRequest
 {
-    /// <summary>The path, UTF-8, not validated.</summary>
-    public ReadOnlySpan<byte> Path { get; init; }
-
-    /// <summary>Whether the path is null.</summary>
-    public bool PathIsNull { get; init; }
-
-    /// <summary>Reads the record. If that fails, the reader says so.</summary>
-    public static PathRequest Read(ref JuteReader reader) => new()
-    {
-        Path = reader.ReadBuffer(out bool isNull),
-        PathIsNull = isNull,
-    };
-
     /// <summary>Writes the record.</summary>
     public static void Write(JuteWriter writer, ReadOnlySpan<char> path) => writer.WriteString(path);
-
-    /// <summary>Writes the same record again.</summary>
-    public void Write(JuteWriter writer) => writer.WriteBufferOrNull(Path, PathIsNull);
 }
 
 /// <summary>Body of getData, exists and both lists of children. Reads in place.</summary>
@@ -48,13 +32,6 @@ public readonly ref struct WatchedPathRequest
     {
         writer.WriteString(path);
         writer.WriteBool(watch);
-    }
-
-    /// <summary>Writes the same record again.</summary>
-    public void Write(JuteWriter writer)
-    {
-        writer.WriteBufferOrNull(Path, PathIsNull);
-        writer.WriteBool(Watch);
     }
 }
 
@@ -86,12 +63,5 @@ public readonly ref struct NumberedPathRequest
     {
         writer.WriteString(path);
         writer.WriteInt(number);
-    }
-
-    /// <summary>Writes the same record again.</summary>
-    public void Write(JuteWriter writer)
-    {
-        writer.WriteBufferOrNull(Path, PathIsNull);
-        writer.WriteInt(Number);
     }
 }

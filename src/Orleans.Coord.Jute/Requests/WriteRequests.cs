@@ -60,20 +60,6 @@ public readonly ref struct CreateRequest
         writer.WriteString(path);
         writer.WriteBuffer(data);
         writer.WriteAcl(acl);
-        WriteEnd(writer, op, flags, ttlMs);
-    }
-
-    /// <summary>Writes the same record again.</summary>
-    public void Write(JuteWriter writer)
-    {
-        writer.WriteBufferOrNull(Path, PathIsNull);
-        writer.WriteBufferOrNull(Data, DataIsNull);
-        writer.WriteRaw(Acl);
-        WriteEnd(writer, Op, Flags, TtlMs);
-    }
-
-    private static void WriteEnd(JuteWriter writer, OpCode op, int flags, long ttlMs)
-    {
         writer.WriteInt(flags);
         if (op == OpCode.CreateTtl)
         {
@@ -122,14 +108,6 @@ public readonly ref struct SetDataRequest
         writer.WriteBuffer(data);
         writer.WriteInt(version);
     }
-
-    /// <summary>Writes the same record again.</summary>
-    public void Write(JuteWriter writer)
-    {
-        writer.WriteBufferOrNull(Path, PathIsNull);
-        writer.WriteBufferOrNull(Data, DataIsNull);
-        writer.WriteInt(Version);
-    }
 }
 
 /// <summary>Body of setACL, read in place.</summary>
@@ -158,14 +136,6 @@ public readonly ref struct SetAclRequest
         writer.WriteString(path);
         writer.WriteAcl(acl);
         writer.WriteInt(version);
-    }
-
-    /// <summary>Writes the same record again.</summary>
-    public void Write(JuteWriter writer)
-    {
-        writer.WriteBuffer(Path);
-        writer.WriteRaw(Acl);
-        writer.WriteInt(Version);
     }
 }
 

@@ -13,9 +13,10 @@ public sealed class FrameBatchTests
         byte[] bytes = [.. Wire.Request(1, bodyBytes: 10), .. Wire.Request(2, OpCode.SetData), .. Wire.Length(50)];
         FrameBatch batch = Load(bytes);
 
-        Assert.Equal(new FrameScan(34, 2, 22, null), batch.Scan);
+        FrameScan scan = FrameDecoder.Scan(bytes, FrameDecoder.MinRequestBytes, 1000);
+        Assert.Equal(new FrameScan(34, 2, 22, null), scan);
         Assert.Equal(bytes[..34], batch.Bytes.ToArray());
-        Assert.Equal(2, Wire.Xid(batch.FrameAt(batch.Scan.LastFrame).ToArray()));
+        Assert.Equal(2, Wire.Xid(batch.FrameAt(scan.LastFrame).ToArray()));
         Assert.Equal(bytes[34..], _input.Bytes.ToArray());
     }
 
@@ -23,7 +24,7 @@ public sealed class FrameBatchTests
     public void A_batch_takes_no_more_frames_than_there_is_room_for()
     {
         FrameBatch batch = Load(Wire.Requests(10), room: 4);
-        Assert.Equal((4, 48), (batch.Scan.Frames, batch.Bytes.Length));
+        Assert.Equal(Wire.Requests(4), batch.Bytes.ToArray());
     }
 
     [Fact]

@@ -318,10 +318,11 @@ public sealed class AmplifierTests
     {
         var grid = new Harness();
         grid.Create("/p", data: new string('x', LongName));
+        ulong digest = grid.Machine.Digest;
         TreeSnapshot snapshot = grid.Machine.BeginSnapshot();
         Assert.InRange(AllocatedBy(() => grid.Create("/p/child")), 0, LongName / 2);
         grid.SetData("/p", "other");
-        Assert.Equal(snapshot.Digest, CoordStateMachine.Restore(Harness.Finish(snapshot)).Digest);
+        Assert.Equal(digest, CoordStateMachine.Restore(Harness.Finish(snapshot)).Digest);
     }
 
     [Fact]

@@ -32,9 +32,7 @@ public sealed class SnapshotTests
             CoordStateMachine restored = CoordStateMachine.Restore(chunks);
             Assert.Equal(content, TreeDump.Of(restored));
             Assert.Equal(digest, restored.Digest);
-            Assert.Equal(digest, snapshot.Digest);
             Assert.Equal((applied, time), (restored.LastApplied, restored.LastTime));
-            Assert.Equal(applied, snapshot.LastApplied);
             Assert.Null(grid.Machine.RunningSnapshot);
         }
     }
@@ -134,6 +132,7 @@ public sealed class SnapshotTests
         Assert.All(chunks, chunk => Assert.InRange(chunk.Length, 1, 1_048_576 + 400_200));
         Assert.InRange(chunks.Count, 5, 20);
         Assert.Equal(grid.Machine.Digest, CoordStateMachine.Restore(chunks).Digest);
+        ulong digest = grid.Machine.Digest;
         TreeSnapshot slow = grid.Machine.BeginSnapshot();
         for (int i = 0; i < 20; i++)
         {
@@ -142,7 +141,7 @@ public sealed class SnapshotTests
 
         chunks = Harness.Finish(slow, maxZnodes: 4);
         Assert.InRange(chunks.Count, 6, 30);
-        Assert.Equal(slow.Digest, CoordStateMachine.Restore(chunks).Digest);
+        Assert.Equal(digest, CoordStateMachine.Restore(chunks).Digest);
     }
 
     [Fact]
@@ -154,10 +153,11 @@ public sealed class SnapshotTests
             grid.Create($"/n{i}", acl: new Acl(Permissions.All, "digest", $"user{i}:x"));
         }
 
+        ulong digest = grid.Machine.Digest;
         TreeSnapshot snapshot = grid.Machine.BeginSnapshot();
         grid.Delete("/n0");
         List<ReadOnlyMemory<byte>> chunks = Harness.Finish(snapshot, maxZnodes: 1);
-        Assert.Equal(snapshot.Digest, CoordStateMachine.Restore(chunks).Digest);
+        Assert.Equal(digest, CoordStateMachine.Restore(chunks).Digest);
     }
 
     [Theory]

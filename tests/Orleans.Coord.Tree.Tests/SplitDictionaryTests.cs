@@ -25,7 +25,7 @@ public sealed class SplitDictionaryTests
         }
 
         Assert.Equal(plain.Count, split.Count);
-        Assert.Equal(plain.Keys.Order(), split.Parts.SelectMany(static part => part.Keys).Order());
+        Assert.All(plain, entry => Assert.Equal(entry.Value, split[entry.Key]));
     }
 
     [Fact]

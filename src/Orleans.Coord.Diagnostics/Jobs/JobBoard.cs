@@ -15,10 +15,9 @@ internal sealed record JobReport(string Path, CoordJobStatus? Job, string? Error
 }
 
 /// <summary>A job by key.</summary>
-/// <param name="Count">How many keys it has.</param>
 /// <param name="Hosts">How many processes have it.</param>
 /// <param name="IsBusy">Whether some of its keys are running.</param>
-internal sealed record JobKeys(int Count, int Hosts, bool IsBusy);
+internal sealed record JobKeys(int Hosts, bool IsBusy);
 
 /// <summary>Reads and steers jobs for <c>coord jobs</c> and the dashboard.</summary>
 internal sealed class JobBoard(TreeAccess tree)
@@ -146,7 +145,7 @@ internal sealed class JobBoard(TreeAccess tree)
 
     private async Task<JobKeys?> ReadKeysAsync(string jobPath)
     {
-        if (await tree.ExistsAsync(Znodes.Join(jobPath, JobState.Keys)) is not { } keys)
+        if (await tree.ExistsAsync(Znodes.Join(jobPath, JobState.Keys)) is null)
         {
             return null;
         }
@@ -154,7 +153,6 @@ internal sealed class JobBoard(TreeAccess tree)
         List<ZnodeData> hosts =
             await ReadChildrenAsync(Znodes.Join(Znodes.Parent(jobPath), JobState.Hosts), tree.TryGetAsync);
         return new(
-            keys.NumChildren,
             hosts.Count(host => WorkPlanner.NamesOf(new("", host.Data, 0)).Contains(Znodes.Name(jobPath))),
             await tree.ExistsAsync(Znodes.Join(jobPath, JobState.Runs)) is { NumChildren: > 0 });
     }

@@ -17,9 +17,6 @@ internal sealed class FrameBatch(BufferPools pools) : ClientFrames
     /// <inheritdoc/>
     public override ReadOnlyMemory<byte> Bytes => _buffer.AsMemory(0, _scan.Bytes);
 
-    /// <summary>Number and size of the frames.</summary>
-    public FrameScan Scan => _scan;
-
     /// <summary>When the frames came, as a <see cref="Stopwatch"/> timestamp.</summary>
     public override long ReceivedAt => _receivedAt;
 

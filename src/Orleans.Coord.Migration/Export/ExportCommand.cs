@@ -55,7 +55,6 @@ internal static class ExportCommand
     {
         HelpName = "SCHEME:CREDENTIALS",
         Description = "Credentials for --from and --to, SCHEME:CREDENTIALS; can be repeated (or COORD_AUTH)",
-        AllowMultipleArgumentsPerToken = false,
     };
 
     /// <summary>The command.</summary>

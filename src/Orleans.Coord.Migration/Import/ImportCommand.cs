@@ -48,14 +48,12 @@ internal static class ImportCommand
         HelpName = "SCHEME:CREDENTIALS",
         Description = "Credentials for --from, SCHEME:CREDENTIALS, such as digest:super:password; can be repeated "
             + "(or COORD_AUTH)",
-        AllowMultipleArgumentsPerToken = false,
     };
 
     private static readonly Option<string[]> ToAuth = new("--to-auth")
     {
         HelpName = "SCHEME:CREDENTIALS",
         Description = "Credentials for the cluster that gets the namespace; can be repeated",
-        AllowMultipleArgumentsPerToken = false,
     };
 
     private static readonly Option<long> LeastZxid = new("--above-zxid")

@@ -13,7 +13,6 @@ internal sealed record NewData(string[] Folders, ReplicaId[] Members)
     {
         HelpName = "FOLDER",
         Description = "The new data directory; for an ensemble, one for each member",
-        AllowMultipleArgumentsPerToken = false,
     };
 
     /// <summary>The members that start from it.</summary>

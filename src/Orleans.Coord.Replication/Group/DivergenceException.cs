@@ -4,16 +4,4 @@ namespace Orleans.Coord.Replication;
 /// After the same entry, this replica's state differs from that of a majority of the voters. It must stop. The message
 /// names the entry and the digests, and says what to do.
 /// </summary>
-public sealed class DivergenceException : Exception
-{
-    /// <summary>Creates an exception without a text.</summary>
-    public DivergenceException()
-    {
-    }
-
-    /// <summary>Creates an exception that names the entry and the digests.</summary>
-    public DivergenceException(string message)
-        : base(message)
-    {
-    }
-}
+public sealed class DivergenceException(string message) : Exception(message);

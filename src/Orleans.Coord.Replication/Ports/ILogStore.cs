@@ -181,11 +181,6 @@ public interface ISnapshotWriter
 /// </summary>
 public sealed class StorageException : IOException
 {
-    /// <summary>Creates an exception without a text.</summary>
-    public StorageException()
-    {
-    }
-
     /// <summary>Creates an exception that says what failed, where, and what to do.</summary>
     public StorageException(string message)
         : base(message)

@@ -4,19 +4,8 @@ namespace Orleans.Coord.Tree;
 /// The group has reached a feature level that this member does not know. The member stops, because it would apply
 /// entries differently from the others. The message says which level it is, and what to do.
 /// </summary>
-public sealed class FeatureLevelException : Exception
+public sealed class FeatureLevelException(string message) : Exception(message)
 {
-    /// <summary>Creates an exception without a text.</summary>
-    public FeatureLevelException()
-    {
-    }
-
-    /// <summary>Creates an exception with a text.</summary>
-    public FeatureLevelException(string message)
-        : base(message)
-    {
-    }
-
     /// <summary>Creates the exception for something with a level that this member does not apply.</summary>
     /// <param name="what">What has that level, as the beginning of a sentence.</param>
     /// <param name="level">Its level.</param>

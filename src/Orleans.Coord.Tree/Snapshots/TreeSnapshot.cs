@@ -50,13 +50,7 @@ public sealed class TreeSnapshot
         _savedSlots = new ulong[(_highWater / SlotsPerWord) + 1];
     }
 
-    /// <summary>The last entry whose effect the snapshot contains.</summary>
-    public long LastApplied => _header.LastApplied;
-
-    /// <summary>The machine's digest at that index. A restored machine has the same.</summary>
-    public ulong Digest => _header.Digest;
-
-    /// <summary>The machine's <see cref="CoordStateMachine.StateBytes"/> at that index.</summary>
+    /// <summary>The machine's <see cref="CoordStateMachine.StateBytes"/> when the snapshot began.</summary>
     public long StateBytes { get; }
 
     /// <summary>Memory of the old znodes and access control lists that are kept only for this snapshot.</summary>

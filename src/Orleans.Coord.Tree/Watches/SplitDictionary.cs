@@ -17,9 +17,6 @@ internal sealed class SplitDictionary<TValue>
 
     public int Count { get; private set; }
 
-    /// <summary>The dictionaries that have the keys. Do not change them.</summary>
-    public IEnumerable<Dictionary<ulong, TValue>> Parts => _others.Prepend(_first);
-
     private bool HasOthers => Count > _first.Count;
 
     /// <summary>A key's value; the default if the key is missing.</summary>

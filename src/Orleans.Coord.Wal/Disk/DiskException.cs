@@ -31,11 +31,6 @@ public enum DiskError
 /// <summary>A disk operation failed. The message names the operation, the file and the system's reason.</summary>
 public sealed class DiskException : IOException
 {
-    /// <summary>Creates an exception without a text.</summary>
-    public DiskException()
-    {
-    }
-
     /// <summary>Creates an exception for a failed operation.</summary>
     public DiskException(DiskError error, string operation, string path, string reason)
         : base($"{operation} {path}: {reason}")

@@ -44,22 +44,11 @@ public readonly record struct StoredRecord(ReadOnlyMemory<byte> Bytes, string Et
 }
 
 /// <summary>A record was changed by somebody else.</summary>
-public sealed class RecordConflictException : Exception
+public sealed class RecordConflictException(string message, Exception? cause) : Exception(message, cause)
 {
-    /// <summary>Creates an exception without a text.</summary>
-    public RecordConflictException()
-    {
-    }
-
     /// <summary>Creates an exception that names the record.</summary>
     public RecordConflictException(string message)
-        : base(message)
-    {
-    }
-
-    /// <summary>Creates an exception that names the record, and its cause.</summary>
-    public RecordConflictException(string message, Exception innerException)
-        : base(message, innerException)
+        : this(message, null)
     {
     }
 }

@@ -157,7 +157,7 @@ internal sealed class BenchGroup
         public void Read(LogIndex from, LogIndex to, int maxBytes, List<Entry> entries) => entries.AddRange(
             _entries.GetRange((int)(from.Value - _trimmed - 1), (int)(to.Value - from.Value + 1)));
 
-        public void TrimTo(LogIndex index, bool mayOverwrite)
+        public void TrimTo(LogIndex index)
         {
             _entries.RemoveRange(0, (int)Math.Max(0, index.Value - _trimmed));
             _trimmed = Math.Max(_trimmed, index.Value);

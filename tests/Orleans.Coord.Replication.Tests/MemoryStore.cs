@@ -147,7 +147,7 @@ internal sealed class MemoryStore : ILogStore, ISnapshotStore
         }
     }
 
-    public void TrimTo(LogIndex index, bool mayOverwrite)
+    public void TrimTo(LogIndex index)
     {
         if (index <= _trimmed)
         {

@@ -292,7 +292,7 @@ public sealed class FailureTests
         {
             long next = _rig.Reopen().Log.LastIndex.Value + 1;
             _rig.AppendEach(next, next + 60).Snapshot(next + 60);
-            _rig.Log.TrimTo(new LogIndex(next + 60), mayOverwrite: true);
+            _rig.Log.TrimTo(new LogIndex(next + 60));
             _rig.Settle();
         }
 

@@ -88,7 +88,7 @@ public sealed class LargeSnapshotTests
         Assert.True(_rig.Settle().Directory.Snapshots.TryPrepare(out bool isNewestIntact));
         ISnapshotWriter writer = _rig.Directory.Snapshots.Create(Make.Metadata(290));
         writer.Write(new byte[1000]);
-        _rig.Settle().Log.TrimTo(new LogIndex(190), mayOverwrite: true);
+        _rig.Settle().Log.TrimTo(new LogIndex(190));
         _rig.Settle();
         return (writer, isNewestIntact);
     }

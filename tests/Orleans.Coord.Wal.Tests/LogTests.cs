@@ -50,7 +50,7 @@ public sealed class LogTests
         _rig.Append([], Make.HardState(9, 3, 2));
         _rig.Settle().AppendEach(1, 300).Snapshot(295);
         string first = _rig.Segments[0];
-        _rig.Log.TrimTo(new LogIndex(295), mayOverwrite: true);
+        _rig.Log.TrimTo(new LogIndex(295));
         _rig.Settle();
         Assert.DoesNotContain(first, _rig.Segments);
         Assert.Equal(Make.HardState(9, 3, 2), _rig.Reopen(CrashKind.PowerLoss).Log.HardState);
@@ -124,10 +124,10 @@ public sealed class LogTests
     public void Trimming_removes_whole_segments_but_never_the_newest()
     {
         _rig.AppendEach(1, 200).Snapshot(200);
-        _rig.Log.TrimTo(new LogIndex(10), mayOverwrite: true);
+        _rig.Log.TrimTo(new LogIndex(10));
         _rig.Settle().AssertHolds(1, 200);
         int before = _rig.Segments.Length;
-        _rig.Log.TrimTo(new LogIndex(200), mayOverwrite: true);
+        _rig.Log.TrimTo(new LogIndex(200));
         _rig.Settle();
         Assert.True(_rig.Segments.Length < before);
         _rig.AssertHolds(_rig.Log.FirstIndex.Value, 200);

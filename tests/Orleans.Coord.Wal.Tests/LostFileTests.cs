@@ -153,7 +153,7 @@ public sealed class LostFileTests : IDisposable
         writer.Write([1]);
         writer.Commit();
         Run();
-        _directory.Log.TrimTo(new LogIndex(_last), mayOverwrite: true);
+        _directory.Log.TrimTo(new LogIndex(_last));
         Run();
     }
 

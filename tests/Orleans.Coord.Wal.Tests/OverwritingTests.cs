@@ -12,7 +12,7 @@ public sealed class OverwritingTests
     [Fact]
     public void The_old_content_stays_and_is_never_taken_for_new()
     {
-        WriteOver(mayOverwrite: true);
+        WriteOver();
         Assert.False(_rig.Disk.IsZero(_rig.Segments[^1], (20 * Sector) + 1));
         foreach (CrashKind kind in new[] { CrashKind.Kill, CrashKind.PowerLoss })
         {
@@ -72,21 +72,13 @@ public sealed class OverwritingTests
     }
 
     [Fact]
-    public void Zeros_replace_it_while_a_member_may_go_back_to_an_older_version()
-    {
-        WriteOver(mayOverwrite: false);
-        Assert.True(_rig.Disk.IsZero(_rig.Segments[^1], (20 * Sector) + 1));
-        Assert.Equal(1, Manifest.Read(_rig.Disk, Rig.Folder)!.Format);
-    }
-
-    [Fact]
     public void Older_versions_are_told_before_they_can_meet_such_a_segment()
     {
         bool isNamed = false;
         for (int operations = 0; !isNamed; operations++)
         {
             Rig rig = new Rig().Open().AppendEach(1, 200).Snapshot(190);
-            rig.Log.TrimTo(new LogIndex(190), mayOverwrite: true);
+            rig.Log.TrimTo(new LogIndex(190));
             rig.Settle().AppendEach(201, 285);
             string[] before = rig.Segments;
             rig.Disk.CrashAfter(operations);
@@ -108,7 +100,7 @@ public sealed class OverwritingTests
     [Fact]
     public void An_unfinished_batch_is_cut_and_a_damaged_one_needs_the_operators_word()
     {
-        WriteOver(mayOverwrite: true);
+        WriteOver();
         _rig.Append(Make.Entries(301, 360, bytes: 180));
         _rig.Disk.CrashAfter(0);
         Assert.Throws<SimCrashException>(() => _rig.Settle());
@@ -118,10 +110,10 @@ public sealed class OverwritingTests
     }
 
     // The last segment has the entries from 286 on, in the first sectors of a file that was full.
-    private void WriteOver(bool mayOverwrite)
+    private void WriteOver()
     {
         _rig.AppendEach(1, 200).Snapshot(190);
-        _rig.Log.TrimTo(new LogIndex(190), mayOverwrite);
+        _rig.Log.TrimTo(new LogIndex(190));
         _rig.Settle().AppendEach(201, 300);
         Assert.Equal(_rig.Options.SegmentBytes, _rig.Disk.LengthOf(_rig.Segments[^1]));
     }

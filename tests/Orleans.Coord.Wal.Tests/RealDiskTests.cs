@@ -90,7 +90,7 @@ public abstract class RealDiskTests(IDisk disk) : IDisposable
             Recorder.WaitFor(() => Recorder.Snapshots.Count == 1 && Recorder.Token == 1);
             directory.Log.Append(Make.Entries(3001, 3100), null, 2);
             Recorder.WaitFor(() => Recorder.Token == 2);
-            directory.Log.TrimTo(new LogIndex(2500), mayOverwrite: true);
+            directory.Log.TrimTo(new LogIndex(2500));
         }
 
         using DataDirectory again = Open();

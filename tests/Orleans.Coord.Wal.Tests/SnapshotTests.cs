@@ -12,7 +12,7 @@ public sealed class SnapshotTests
     public void The_newest_two_are_kept_and_the_log_reaches_back_to_the_older()
     {
         _rig.AppendEach(1, 100).Snapshot(90).AppendEach(101, 200).Snapshot(190).AppendEach(201, 300).Snapshot(290);
-        _rig.Log.TrimTo(new LogIndex(290), mayOverwrite: true);
+        _rig.Log.TrimTo(new LogIndex(290));
         _rig.Settle();
         Assert.Equal(2, _rig.SnapshotFiles.Length);
         Assert.Contains("0190-", _rig.SnapshotFiles[0]);
@@ -158,7 +158,7 @@ public sealed class SnapshotTests
     public void A_damaged_newest_snapshot_is_passed_over_for_the_one_before()
     {
         _rig.AppendEach(1, 100).Snapshot(90).AppendEach(101, 200).Snapshot(190);
-        _rig.Log.TrimTo(new LogIndex(190), mayOverwrite: true);
+        _rig.Log.TrimTo(new LogIndex(190));
         _rig.Settle();
         _rig.Disk.FlipBit(_rig.SnapshotFiles[1], 1500, 0);
         _rig.Reopen();
@@ -215,7 +215,7 @@ public sealed class SnapshotTests
     [Fact]
     public void The_log_is_never_trimmed_without_a_durable_snapshot()
     {
-        _rig.AppendEach(1, 200).Log.TrimTo(new LogIndex(150), mayOverwrite: true);
+        _rig.AppendEach(1, 200).Log.TrimTo(new LogIndex(150));
         _rig.Settle().AssertHolds(1, 200);
     }
 
@@ -280,7 +280,7 @@ public sealed class SnapshotTests
     private void TrimBehindOneSnapshot()
     {
         _rig.AppendEach(1, 200).Snapshot(190);
-        _rig.Log.TrimTo(new LogIndex(190), mayOverwrite: true);
+        _rig.Log.TrimTo(new LogIndex(190));
         _rig.Settle();
         Assert.True(_rig.Log.FirstIndex.Value > 1);
     }

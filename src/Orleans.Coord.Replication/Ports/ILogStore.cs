@@ -56,10 +56,7 @@ public interface ILogStore
     void Read(LogIndex from, LogIndex to, int maxBytes, List<Entry> entries);
 
     /// <summary>A durable snapshot covers the entries up to <paramref name="index"/>, so they may be deleted.</summary>
-    /// <param name="index">The last of them.</param>
-    /// <param name="mayOverwrite">Whether newer entries may be written directly over them. Versions before
-    /// <see cref="Tree.FeatureLevels.Overwriting"/> cannot read such files.</param>
-    void TrimTo(LogIndex index, bool mayOverwrite);
+    void TrimTo(LogIndex index);
 
     /// <summary>A leader's snapshot was installed. The log restarts, empty, after <paramref name="index"/>.</summary>
     void Reset(LogIndex index, Term term, long token);

@@ -366,7 +366,7 @@ internal sealed class SnapshotDuty(
         }
 
         raft.Compact(covered);
-        log.TrimTo(covered, mayOverwrite: true);
+        log.TrimTo(covered);
     }
 
     private bool IsDue()

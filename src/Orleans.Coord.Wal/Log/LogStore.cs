@@ -89,7 +89,7 @@ internal sealed class LogStore(
     }
 
     /// <inheritdoc/>
-    public void TrimTo(LogIndex index, bool mayOverwrite)
+    public void TrimTo(LogIndex index)
     {
         if (writer.HasFailed || snapshots.OldestAtOrAfter(FirstIndex - 1) is not LogIndex limit)
         {
@@ -100,7 +100,7 @@ internal sealed class LogStore(
         map.Trim(Plants.Built && (Faults & WalFaults.TrimUncovered) != 0 ? _last : covered, _trimmed);
         if (_trimmed.Count > 0)
         {
-            factory.Retire(_trimmed, mayOverwrite);
+            factory.Retire(_trimmed);
             _trimmed.Clear();
             wakeBackground();
         }

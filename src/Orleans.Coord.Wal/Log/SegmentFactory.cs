@@ -14,7 +14,7 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
     private const string QuickName = "segment" + FileNames.Temporary;
     private static readonly byte[] Zeros = new byte[ChunkBytes];
     private readonly Lock _gate = new();
-    private readonly Queue<(Segment Segment, bool MayOverwrite)> _retired = new();
+    private readonly Queue<(Segment Segment, bool IsLost)> _retired = new();
     private IDiskFile? _ready;
     private IDiskFile? _preparing;
     private long _former;
@@ -37,13 +37,13 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
     }
 
     /// <summary>Takes segments that are no longer needed, to reuse or delete them.</summary>
-    internal void Retire(IEnumerable<Segment> segments, bool mayOverwrite)
+    internal void Retire(IEnumerable<Segment> segments)
     {
         lock (_gate)
         {
             foreach (Segment segment in segments)
             {
-                _retired.Enqueue((segment, mayOverwrite && !segment.IsLost));
+                _retired.Enqueue((segment, segment.IsLost));
             }
         }
     }
@@ -95,7 +95,7 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
             return PrepareMore(_preparing);
         }
 
-        (Segment Segment, bool MayOverwrite) retired;
+        (Segment Segment, bool IsLost) retired;
         bool isRetired;
         bool wanted;
         lock (_gate)
@@ -107,7 +107,7 @@ internal sealed class SegmentFactory(string directory, WalOptions options, IDisk
         if (isRetired)
         {
             retired.Segment.File.Dispose();
-            old.Add(retired.Segment.Path, retired.MayOverwrite ? retired.Segment : null);
+            old.Add(retired.Segment.Path, retired.IsLost ? null : retired.Segment);
             return true;
         }
 

@@ -41,7 +41,7 @@ internal sealed class ObservedLog(ILogStore log, ObservedLog.Appended appended) 
 
     public void AllowPacking() => log.AllowPacking();
 
-    public void TrimTo(LogIndex index, bool mayOverwrite) => log.TrimTo(index, mayOverwrite);
+    public void TrimTo(LogIndex index) => log.TrimTo(index);
 
     public void Reset(LogIndex index, Term term, long token)
     {

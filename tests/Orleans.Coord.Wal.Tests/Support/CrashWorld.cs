@@ -161,8 +161,7 @@ internal sealed class CrashWorld : ILogStoreObserver
                 Snapshot(directory.Snapshots);
                 break;
             default:
-                directory.Log.TrimTo(
-                    new LogIndex(_persistedSnapshot?.Index.Value ?? 0), mayOverwrite: _random.Below(4) > 0);
+                directory.Log.TrimTo(new LogIndex(_persistedSnapshot?.Index.Value ?? 0));
                 ReadBack(directory.Log);
                 break;
         }

@@ -10,20 +10,13 @@ public sealed class FuzzTests
 {
     private const int Changes = 1000;
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void No_bytes_that_pass_the_judge_end_a_member(bool packs)
+    [Fact]
+    public void No_bytes_that_pass_the_judge_end_a_member()
     {
         var random = new Random(7);
         foreach (string line in File.ReadLines(Path.Combine(AppContext.BaseDirectory, "Corpus", "messages.txt")))
         {
             byte[] whole = Convert.FromHexString(line);
-            if (packs && MessageCodec.TryRead(whole, out Message? message))
-            {
-                whole = PackingTests.Write(message, packs);
-            }
-
             RaftNode[] nodes = Nodes();
             for (int i = 0; i < Changes; i++)
             {

@@ -57,7 +57,7 @@ public sealed class MessageCodecTests
 
             if (MessageCodec.TryRead(mutant, out Message? read))
             {
-                Assert.Equal(mutant, Write(read));
+                AssertWritesBack(mutant, read);
             }
         }
     }
@@ -82,7 +82,7 @@ public sealed class MessageCodecTests
 
             if (MessageCodec.TryRead(bytes, out Message? read))
             {
-                Assert.Equal(bytes, Write(read));
+                AssertWritesBack(bytes, read);
             }
         }
     }
@@ -172,16 +172,29 @@ public sealed class MessageCodecTests
         return buffer.WrittenSpan.ToArray();
     }
 
+    private static void AssertWritesBack(byte[] bytes, Message read)
+    {
+        if (read is Append append)
+        {
+            Assert.True(MessageCodec.TryRead(Write(append), out Message? again));
+            PackingTests.AssertSame(append, (Append)again);
+        }
+        else
+        {
+            Assert.Equal(bytes, Write(read));
+        }
+    }
+
     private static void AssertSame(Message expected, Message actual)
     {
         Assert.Equal(expected.GetType(), actual.GetType());
         Assert.Equal((expected.From, expected.To, expected.Term), (actual.From, actual.To, actual.Term));
         Assert.Equal(Write(expected), Write(actual));
-        if (expected is Append { Entries.Length: > 0 } append)
+        if (expected is Append append)
         {
-            Assert.Equal(append.Entries.Span[^1].Index, ((Append)actual).Entries.Span[^1].Index);
+            PackingTests.AssertSame(append, (Append)actual);
         }
-        else if (expected is not (Append or InstallSnapshot))
+        else if (expected is not InstallSnapshot)
         {
             Assert.Equal(expected, actual);
         }

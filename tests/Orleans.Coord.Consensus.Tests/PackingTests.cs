@@ -12,7 +12,7 @@ public sealed class PackingTests
         for (int round = 0; round < 500; round++)
         {
             Append sent = Sample(random);
-            Assert.Equal(Write(sent, packs: false), Write(Read(Write(sent)), packs: false));
+            AssertSame(sent, Read(Write(sent)));
         }
     }
 
@@ -58,10 +58,20 @@ public sealed class PackingTests
         Assert.InRange(accepted, 500, 4500);
     }
 
-    internal static byte[] Write(Message message, bool packs = true)
+    /// <summary>Compares all fields. Entries can be packed in several ways, so the bytes may differ.</summary>
+    internal static void AssertSame(Append expected, Append actual)
+    {
+        Assert.Equal(expected with { Entries = default }, actual with { Entries = default });
+        Assert.Equal(FieldsOf(expected), FieldsOf(actual));
+
+        static IEnumerable<(LogIndex, Term, EntryKind, string)> FieldsOf(Append message) => message.Entries.ToArray()
+            .Select(static entry => (entry.Index, entry.Term, entry.Kind, Convert.ToHexString(entry.Payload.Span)));
+    }
+
+    private static byte[] Write(Message message)
     {
         var output = new ArrayBufferWriter<byte>();
-        MessageCodec.Write(message, output, packs);
+        MessageCodec.Write(message, output);
         return output.WrittenSpan.ToArray();
     }
 

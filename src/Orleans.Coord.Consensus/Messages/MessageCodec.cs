@@ -18,13 +18,13 @@ public static class MessageCodec
 
     private const byte Version = 1;
 
+    // Versions before 0.5.0 send the kind 5, so this number must not be used again.
     private enum Kind : byte
     {
         RequestVote = 1,
         RequestVoteResponse = 2,
         PreVote = 3,
         PreVoteResponse = 4,
-        Append = 5,
         AppendResponse = 6,
         Heartbeat = 7,
         HeartbeatResponse = 8,
@@ -33,7 +33,7 @@ public static class MessageCodec
         TimeoutNow = 11,
         ReadIndexRequest = 12,
         ReadIndexResponse = 13,
-        PackedAppend = 14,
+        Append = 14,
     }
 
     /// <summary>Whether the bytes of a message are those of a heartbeat, or of the answer to one.</summary>
@@ -41,18 +41,15 @@ public static class MessageCodec
         message is [_, (byte)Kind.Heartbeat or (byte)Kind.HeartbeatResponse, ..];
 
     /// <summary>Appends the message's bytes to <paramref name="output"/>.</summary>
-    /// <param name="message">The message.</param>
-    /// <param name="output">Where to append.</param>
-    /// <param name="packs">Whether the receiver can read packed entries (<see cref="EntryPacker"/>).</param>
-    public static void Write(Message message, IBufferWriter<byte> output, bool packs = false)
+    public static void Write(Message message, IBufferWriter<byte> output)
     {
         var to = new Writer(output);
         to.Byte(Version);
-        to.Byte((byte)(packs && message is Append ? Kind.PackedAppend : KindOf(message)));
+        to.Byte((byte)KindOf(message));
         to.Byte(message.From.Value);
         to.Byte(message.To.Value);
         to.Long(message.Term.Value);
-        WriteBody(message, packs, ref to);
+        WriteBody(message, ref to);
     }
 
     /// <summary>
@@ -96,7 +93,7 @@ public static class MessageCodec
         _ => throw new InvariantException($"no kind for {message.GetType().Name}"),
     };
 
-    private static void WriteBody(Message message, bool packs, ref Writer to)
+    private static void WriteBody(Message message, ref Writer to)
     {
         switch (message)
         {
@@ -116,7 +113,7 @@ public static class MessageCodec
                 to.Flag(m.Granted);
                 break;
             case Append m:
-                WriteAppend(m, packs, ref to);
+                WriteAppend(m, ref to);
                 break;
             case AppendResponse m:
                 to.Flag(m.Success);
@@ -160,7 +157,7 @@ public static class MessageCodec
             Kind.PreVote => new PreVote(sender, receiver, term, from.Index(), from.Term()),
             Kind.RequestVoteResponse => new RequestVoteResponse(sender, receiver, term, from.Flag()),
             Kind.PreVoteResponse => new PreVoteResponse(sender, receiver, term, from.Flag()),
-            Kind.Append or Kind.PackedAppend => ReadAppend(kind, sender, receiver, term, ref from),
+            Kind.Append => ReadAppend(sender, receiver, term, ref from),
             Kind.AppendResponse => new AppendResponse(
                 sender, receiver, term, from.Flag(), from.Index(), from.Index(), from.Term()),
             Kind.Heartbeat => new Heartbeat(sender, receiver, term, from.Index(), from.Count()),
@@ -176,7 +173,7 @@ public static class MessageCodec
             _ => null,
         };
 
-    private static void WriteAppend(Append message, bool packs, ref Writer to)
+    private static void WriteAppend(Append message, ref Writer to)
     {
         to.Long(message.PrevLogIndex.Value);
         to.Long(message.PrevLogTerm.Value);
@@ -185,36 +182,19 @@ public static class MessageCodec
         var packer = default(EntryPacker);
         foreach (ref readonly Entry entry in message.Entries.Span)
         {
-            if (packs)
-            {
-                to.Packed(entry, ref packer);
-            }
-            else
-            {
-                to.Long(entry.Term.Value);
-                to.Byte((byte)entry.Kind);
-                to.Block(entry.Payload.Span);
-            }
+            to.Packed(entry, ref packer);
         }
     }
 
-    private static Append? ReadAppend(Kind kind, ReplicaId sender, ReplicaId receiver, Term term, ref Reader from)
+    private static Append? ReadAppend(ReplicaId sender, ReplicaId receiver, Term term, ref Reader from)
     {
         LogIndex previous = from.Index();
         Term previousTerm = from.Term();
         LogIndex commit = from.Index();
-        int count = from.Length(kind == Kind.PackedAppend ? EntryPacker.MinBytes : Reader.EntryHeadBytes);
+        int count = from.Length(EntryPacker.MinBytes);
         from.Require(count <= MaxBatchBytes / Reader.EntryHeadBytes);
         var entries = new Entry[from.Failed ? 0 : count];
-        if (kind == Kind.PackedAppend)
-        {
-            from.PackedEntries(previous, entries);
-        }
-        else
-        {
-            from.Entries(previous, entries);
-        }
-
+        from.PackedEntries(previous, entries);
         Term last = previousTerm;
         long bytes = 0;
         for (int i = 0; i < count && !from.Failed; i++)
@@ -354,14 +334,6 @@ public static class MessageCodec
         }
 
         public ReadOnlyMemory<byte> Block() => Take(Length(1));
-
-        public void Entries(LogIndex previous, Span<Entry> entries)
-        {
-            for (int i = 0; i < entries.Length && !Failed; i++)
-            {
-                entries[i] = new Entry(previous + i + 1, Term(), (EntryKind)Byte(), Block());
-            }
-        }
 
         public void PackedEntries(LogIndex previous, Span<Entry> entries)
         {

@@ -65,7 +65,7 @@ internal sealed class PeerLinks
         ushort to = AddressedTenures.IsOrder(message)
             ? _raft.Configuration.TenureOf(message.To)
             : _askers[message.To.Value];
-        MessageCodec.Write(message, new AddressedTenures(_raft.Tenure, to).Begin(_envelope).Body, packs: true);
+        MessageCodec.Write(message, new AddressedTenures(_raft.Tenure, to).Begin(_envelope).Body);
         if (message is Append or InstallSnapshot)
         {
             SendInOrder(message.To);

@@ -174,7 +174,7 @@ internal sealed class Member(ReplicaId id, RaftOptions options, SafetyChecker ch
     private static Message ThroughTheWire(Message message)
     {
         var buffer = new ArrayBufferWriter<byte>();
-        MessageCodec.Write(message, buffer, packs: message.To.Value % 2 == 0);
+        MessageCodec.Write(message, buffer);
         bool read = MessageCodec.TryRead(buffer.WrittenMemory, out Message? copy);
         Invariant.Check(read && copy is not null);
         return copy;

@@ -6,11 +6,14 @@ namespace Orleans.Coord.Grains;
 /// <summary>A replica that this silo runs, as its grains see it.</summary>
 /// <param name="Id">The member.</param>
 /// <param name="Frontend">Its mailbox, for client connections.</param>
-/// <param name="Peers">The same mailbox, for the other members' envelopes.</param>
-/// <param name="Admit">Whether to take envelopes from a member with this data.</param>
-public sealed record LocalReplica(
-    ReplicaId Id, ICoordFrontend Frontend, IPeerObserver Peers, Func<ReplicaId, PeerIdentity, bool> Admit)
+public sealed record LocalReplica(ReplicaId Id, ICoordFrontend Frontend)
 {
+    /// <summary>The same mailbox, for the other members' envelopes. Only a namespace's member gets them here.</summary>
+    internal IPeerObserver? Peers { get; init; }
+
+    /// <summary>Whether to take envelopes from a member with this data.</summary>
+    internal Func<ReplicaId, PeerIdentity, bool> Admit { get; init; } = static (_, _) => false;
+
     /// <summary>Whether <see cref="Admit"/> has welcomed this run of a member's data. It never waits.</summary>
     internal Func<ReplicaId, ulong, bool> HasAdmitted { get; init; } = static (_, _) => false;
 

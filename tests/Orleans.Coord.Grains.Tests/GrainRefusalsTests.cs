@@ -50,8 +50,7 @@ public sealed class GrainRefusalsTests : ILogger
     [InlineData(ClosingKind.Fault, 422, 0)]
     public void The_log_says_why_the_replica_has_closed_a_session(ClosingKind kind, int logged, int counted)
     {
-        var replica = new LocalReplica(
-            new ReplicaId(1), DispatchProxy.Create<ICoordFrontend, Idle>(), null!, static (_, _) => true);
+        var replica = new LocalReplica(new ReplicaId(1), DispatchProxy.Create<ICoordFrontend, Idle>());
         var refusals = new GrainRefusals { Logger = this };
         new ReplicaConnection(replica, new(0, 0), new OutputLog(), refusals).Close("a good reason", kind);
         Assert.Equal(counted, refusals.Count);

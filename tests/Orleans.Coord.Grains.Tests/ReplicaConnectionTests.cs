@@ -17,7 +17,7 @@ public sealed class ReplicaConnectionTests : ICoordFrontend
     private int _renewals;
 
     public ReplicaConnectionTests() => _connection = new ReplicaConnection(
-        new LocalReplica(new ReplicaId(1), this, null!, static (_, _) => true), _budgets, _output, _refusals);
+        new LocalReplica(new ReplicaId(1), this), _budgets, _output, _refusals);
 
     [Fact]
     public void Answers_keep_a_session_alive_only_while_its_client_waits_for_room_and_reads()

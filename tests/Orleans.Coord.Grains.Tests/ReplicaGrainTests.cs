@@ -10,13 +10,15 @@ namespace Orleans.Coord.Grains.Tests;
 [Collection(nameof(TestGrid))]
 public sealed class ReplicaGrainTests(TestGrid grid)
 {
+    private static long First => TestMember.KeyOf(1);
+
     private IGrainFactory Grains => (IGrainFactory)grid.Silo(1).GetService(typeof(IGrainFactory))!;
 
     [Fact]
     public async Task An_Orleans_client_cannot_speak_as_a_member()
     {
         var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(
-            () => GreetAsync(grid.Client.GetGrain<INamespaceReplicaGrain>(1), 202, 1));
+            () => GreetAsync(grid.Client.GetGrain<INamespaceReplicaGrain>(First), 202, 1));
         Assert.StartsWith("Only silos", refusal.Message, StringComparison.Ordinal);
         Assert.DoesNotContain(new ReplicaId(202), grid.Members[0].Admitted.Keys);
     }
@@ -26,7 +28,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     [InlineData("1", 1)]
     public async Task Another_spelling_or_hash_of_a_replicas_key_makes_no_second_grain(string spelling, int forgery)
     {
-        GrainType type = Grains.GetGrain<INamespaceReplicaGrain>(1).GetGrainId().Type;
+        GrainType type = Grains.GetGrain<INamespaceReplicaGrain>(First).GetGrainId().Type;
         IdSpan honest = IdSpan.Create(spelling);
         var grain = new GrainId(type, IdSpan.UnsafeCreate(honest.AsSpan().ToArray(), honest.GetHashCode() + forgery));
         Exception refusal = await Assert.ThrowsAnyAsync<Exception>(
@@ -39,7 +41,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     [InlineData(1)]
     public async Task An_id_that_no_other_member_can_have_is_refused_and_not_remembered(byte from)
     {
-        await Assert.ThrowsAsync<ReplicaRefusedException>(() => GreetAsync(1, from, 1));
+        await Assert.ThrowsAsync<ReplicaRefusedException>(() => GreetAsync(First, from, 1));
         Assert.DoesNotContain(new ReplicaId(from), grid.Members[0].Admitted.Keys);
     }
 
@@ -81,7 +83,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
         foreach (TestMember member in grid.Members)
         {
             ulong mark = 1_000UL + member.Id.Value;
-            await GreetAsync(member.Id.Value, 200, mark);
+            await GreetAsync(TestMember.KeyOf(member.Id.Value), 200, mark);
             Assert.Equal(mark, member.Admitted[new ReplicaId(200)]);
         }
     }
@@ -89,10 +91,10 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     [Fact]
     public async Task A_replica_whose_grain_is_made_to_live_twice_is_the_one_that_owns_its_data()
     {
-        const long FirstAtThird = (3 << 8) | 1;
-        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(() => GreetAsync(FirstAtThird, 201, 7));
+        long firstAtThird = TestMember.KeyOf(1, silo: 3);
+        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(() => GreetAsync(firstAtThird, 201, 7));
         Assert.Contains("Replica 1 does not run on this silo", refusal.Message, StringComparison.Ordinal);
-        await GreetAsync(1, 201, 8);
+        await GreetAsync(First, 201, 8);
         Assert.Equal(8UL, grid.Members[0].Admitted[new ReplicaId(201)]);
         Assert.DoesNotContain(new ReplicaId(201), grid.Members[2].Admitted.Keys);
     }
@@ -109,7 +111,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
             await AnsweredAsync(() =>
             {
                 sent++;
-                return Grains.GetGrain<INamespaceReplicaGrain>(1).ReceiveAsync(203, 9, 1, 0, 0, batch);
+                return Grains.GetGrain<INamespaceReplicaGrain>(First).ReceiveAsync(203, 9, 1, 0, 0, batch);
             });
         }
 
@@ -126,7 +128,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
         {
             byte[] batch = Corpus.Damage(random, whole);
             await AnsweredAsync(
-                () => Grains.GetGrain<INamespaceReplicaGrain>(1).ReceiveAsync(204, 9, 1, 0, 0, batch));
+                () => Grains.GetGrain<INamespaceReplicaGrain>(First).ReceiveAsync(204, 9, 1, 0, 0, batch));
         }
 
         Assert.True(await UntrueAsync() > before);
@@ -146,13 +148,13 @@ public sealed class ReplicaGrainTests(TestGrid grid)
 
     [Fact]
     public async Task A_call_to_a_replica_that_no_silo_owns_fails() =>
-        await Assert.ThrowsAsync<SiloUnavailableException>(() => GreetAsync(77, 1, 1));
+        await Assert.ThrowsAsync<SiloUnavailableException>(() => GreetAsync(TestMember.KeyOf(77), 1, 1));
 
     [Fact]
     public async Task A_replica_has_no_further_grains_under_longer_keys()
     {
-        GrainType type = Grains.GetGrain<INamespaceReplicaGrain>(1).GetGrainId().Type;
-        var longer = GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(1, "more"));
+        GrainType type = Grains.GetGrain<INamespaceReplicaGrain>(First).GetGrainId().Type;
+        var longer = GrainId.Create(type, GrainIdKeyExtensions.CreateIntegerKey(First, "more"));
         await Assert.ThrowsAsync<ArgumentException>(
             () => GreetAsync(Grains.GetGrain<INamespaceReplicaGrain>(longer), 200, 1));
     }
@@ -161,7 +163,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     public async Task Another_data_directory_under_a_known_id_is_refused()
     {
         grid.Members[0].Refused.Add(new ReplicaId(99));
-        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(() => GreetAsync(1, 99, 5));
+        var refusal = await Assert.ThrowsAsync<ReplicaRefusedException>(() => GreetAsync(First, 99, 5));
         Assert.Contains("replica 99", refusal.Message, StringComparison.Ordinal);
     }
 

@@ -1,4 +1,6 @@
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Client;
+using Orleans.Coord.Grains.Grid;
 using Orleans.Runtime;
 using Orleans.TestingHost;
 
@@ -69,8 +71,9 @@ public sealed class TestGrid : IAsyncLifetime
         var builder = new InProcessTestClusterBuilder(Size);
         builder.ConfigureSilo((_, silo) =>
         {
-            LocalReplicas replicas = _members[next++].Replicas;
-            silo.AddCoordGrains(replicas).NameAfter(replicas);
+            TestMember member = _members[next++];
+            silo.AddCoordGrains(member.Replicas).NameAfter(member.Replicas);
+            silo.Services.AddSingleton<IGridSilo>(member);
         });
         _cluster = builder.Build();
         await _cluster.DeployAsync();

@@ -1,15 +1,23 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging.Abstractions;
+using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
+using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.Grains.Tests;
 
-/// <summary>One replica with its own data folder and client port, whose cluster runtime is a test cluster.</summary>
-internal sealed class TestMember : IMemberLinks, IAsyncDisposable
+/// <summary>
+/// One replica with its own data folder and client port, whose cluster runtime is a test cluster. The replicas reach
+/// each other as the members of a namespace do, but no catalog knows that namespace.
+/// </summary>
+internal sealed class TestMember : IMemberLinks, IGridSilo, IAsyncDisposable
 {
+    private static readonly long _space = GridKeys.NewId();
+
     private readonly GrainPeerTransport _links;
     private readonly string _folder;
     private readonly RunningSilo _silo;
@@ -25,7 +33,7 @@ internal sealed class TestMember : IMemberLinks, IAsyncDisposable
         Voters = [.. Enumerable.Range(1, voters).Select(voter => new ReplicaId((byte)voter))];
         _links = new GrainPeerTransport(Id, NullLoggerFactory.Instance)
         {
-            KeyOf = peer => _silos?.Find(peer) is null ? null : peer.Value,
+            KeyOf = peer => _silos?.Find(peer) is null ? null : KeyOf(peer.Value),
         };
         var settings = new CoordSettings
         {
@@ -40,11 +48,15 @@ internal sealed class TestMember : IMemberLinks, IAsyncDisposable
         };
         _silo = RunningSilo.Open(configure?.Invoke(settings) ?? settings, this, NullLoggerFactory.Instance);
         Replicas = new LocalReplicas(Id);
-        Replicas.Add(new LocalReplica(Id, Replica.Pump, Replica.Pump, (peer, data) =>
+        Replicas.Add(new LocalReplica(Id, Replica.Pump)
         {
-            Admitted[peer] = data.Incarnation;
-            return !Refused.Contains(peer);
-        }));
+            Peers = Replica.Pump,
+            Admit = (peer, data) =>
+            {
+                Admitted[peer] = data.Incarnation;
+                return !Refused.Contains(peer);
+            },
+        });
     }
 
     public ReplicaId Id { get; }
@@ -62,6 +74,27 @@ internal sealed class TestMember : IMemberLinks, IAsyncDisposable
     public IReadOnlyList<ReplicaId> Voters { get; }
 
     public ReplicaHost Replica => _silo.Replica;
+
+    /// <summary>The key of a member's grain, by default on the member's own silo.</summary>
+    public static long KeyOf(int member, int? silo = null) => GridKeys.Of(_space, silo ?? member, member);
+
+    LocalReplica? IGridSilo.FindMember(long key) => key == KeyOf(Id.Value) ? Replicas.Own : null;
+
+    byte[] IGridSilo.Report() => throw new NotSupportedException();
+
+    bool IGridSilo.IsPortFree(int port) => throw new NotSupportedException();
+
+    void IGridSilo.HandOver(long space, int member) => throw new NotSupportedException();
+
+    bool IGridSilo.Knows(string name) => false;
+
+    Space? IGridSilo.Find(string name) => null;
+
+    LocalReplica? IGridSilo.FindServing(string name) => null;
+
+    Task<SessionLink?> IGridSilo.CarryAsync(string name) => Task.FromResult<SessionLink?>(null);
+
+    bool IGridSilo.TryServe(long space, CarriedClient client) => false;
 
     public IPeerTransport Open(ReplicaHost replica, PeerMemory memory, Beginning beginning) => _links;
 

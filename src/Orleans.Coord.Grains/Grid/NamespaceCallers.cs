@@ -91,7 +91,7 @@ internal sealed class NamespaceCallers(IGridSilo silo, LocalReplicas root) : IDi
             // A member has budgets of its own. These only limit what waits here to be carried.
             MaxUnreadBytes = 16 << 20,
         };
-        replicas.Add(new LocalReplica(root.OwnId, frontend, frontend, static (_, _) => false));
+        replicas.Add(new LocalReplica(root.OwnId, frontend));
         return new CallerSessions(replicas);
     }
 }

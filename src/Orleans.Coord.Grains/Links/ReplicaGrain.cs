@@ -14,7 +14,7 @@ namespace Orleans.Coord.Grains.Links;
 [KeepAlive]
 [GrainType("coord.replica")]
 [Immovable]
-internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas)
+internal sealed class ReplicaGrain(IGrainContext context)
     : IGrainBase, INamespaceReplicaGrain, IIncomingGrainCallFilter
 {
     // What each member of a namespace has last shown of its data.
@@ -23,10 +23,6 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
     private bool _endsWithMember;
 
     public IGrainContext GrainContext { get; } = context;
-
-    private ReplicaId Id => new((byte)this.GetPrimaryKeyLong());
-
-    private bool IsOfNamespace => GridKeys.Contains(this.GetPrimaryKeyLong());
 
     public Task Invoke(IIncomingGrainCallContext context) => GridKeys.OnlyFromSilos(context);
 
@@ -71,19 +67,17 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
     }
 
     // Looked up each time: the member may have ended or moved.
-    private LocalReplica Local() => (IsOfNamespace ? OfNamespace() : replicas.Find(Id)) ?? throw NotHere();
-
-    private ReplicaRefusedException NotHere() => new($"Replica {Id} does not run on this silo.");
-
-    private LocalReplica? OfNamespace()
+    private LocalReplica Local()
     {
         LocalReplica? member = _grid?.FindMember(this.GetPrimaryKeyLong());
         if (member is null)
         {
             // Members of namespaces come and go, and this kind of grain is never collected.
             this.DeactivateOnIdle();
+            throw new ReplicaRefusedException($"Replica {(byte)this.GetPrimaryKeyLong()} does not run on this silo.");
         }
-        else if (!_endsWithMember)
+
+        if (!_endsWithMember)
         {
             // When a namespace is deleted, no further call may come.
             _endsWithMember = true;
@@ -105,14 +99,14 @@ internal sealed class ReplicaGrain(IGrainContext context, LocalReplicas replicas
                 || length <= 0 || length > rest.Length - sizeof(int))
             {
                 // The replica counts and logs what is not an envelope.
-                local.Peers.Received(sender, default);
+                local.Peers!.Received(sender, default);
                 return;
             }
 
             // All envelopes of a call share one turn, and so one append to the log and one call back.
             ReadOnlyMemory<byte> envelope = rest.Slice(sizeof(int), length);
             rest = rest[(sizeof(int) + length)..];
-            local.Peers.Received(sender, envelope, hasMore: !rest.IsEmpty);
+            local.Peers!.Received(sender, envelope, hasMore: !rest.IsEmpty);
         }
     }
 }

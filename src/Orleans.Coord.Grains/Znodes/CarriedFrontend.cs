@@ -9,7 +9,7 @@ namespace Orleans.Coord.Grains.Znodes;
 /// to a session grain on a silo that has one, so that their calls succeed all the same.
 /// </summary>
 /// <param name="open">Opens such a grain; null if no replica serves. It never fails.</param>
-internal sealed class CarriedFrontend(Func<Task<SessionLink?>> open) : ICoordFrontend, IPeerObserver
+internal sealed class CarriedFrontend(Func<Task<SessionLink?>> open) : ICoordFrontend
 {
     private const int BatchBytes = 64 << 10;
 
@@ -30,13 +30,8 @@ internal sealed class CarriedFrontend(Func<Task<SessionLink?>> open) : ICoordFro
     // There are no turns to wait for.
     public void FlushLater(ITurnOutput output) => output.EndTurn();
 
-    public void Inspect(Action<Replica> inspection) => throw NoReplica();
-
-    public void Received(ReplicaId from, ReadOnlyMemory<byte> envelope) => throw NoReplica();
-
-    public void Unreachable(ReplicaId peer) => throw NoReplica();
-
-    private static InvalidOperationException NoReplica() => new("The replica is on another silo.");
+    public void Inspect(Action<Replica> inspection) =>
+        throw new InvalidOperationException("The replica is on another silo.");
 
     private static JuteWriter FrameOf(ConnectRequest request)
     {

@@ -53,12 +53,12 @@ internal abstract class SiloOrleans(SiloDescription description, LocalReplicas r
     public virtual void Prepare(SiloDescription settled) =>
         (Description, Replicas.OwnId) = (settled, settled.Settings.Replica);
 
-    /// <summary>Lets the grains use the replica. Other members reach it by sockets, so its grain admits none.</summary>
+    /// <summary>Lets the grains use the replica.</summary>
     public void Publish(RunningSilo root)
     {
         _root = root;
         ReplicaPump pump = root.Replica.Pump;
-        Replicas.Add(new(Replicas.OwnId, pump, pump, static (_, _) => false)
+        Replicas.Add(new(Replicas.OwnId, pump)
         {
             LargeBuffers = LargeBuffers.Shared,
             Failed = _replicaEnds.Token,

@@ -87,8 +87,8 @@ internal sealed class OwnerRoute(SiloAddress? owner, long epoch, IGrainFactory g
     /// <param name="here">The replica, if this silo is the owner.</param>
     public LocalReplica ForGrains(ReplicaId id, ReplicaPump? here)
     {
-        var carried = new CarriedFrontend(() => ConnectAsync(socket: null, CancellationToken.None));
-        return new(id, here ?? (ICoordFrontend)carried, carried, static (_, _) => false)
+        ICoordFrontend carried = new CarriedFrontend(() => ConnectAsync(socket: null, CancellationToken.None));
+        return new(id, here ?? carried)
         {
             LargeBuffers = here is null ? null : LargeBuffers.Shared,
             Failed = Ends,

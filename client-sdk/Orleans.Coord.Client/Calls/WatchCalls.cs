@@ -28,73 +28,17 @@ internal sealed class WatchCalls(Calls calls)
     }
 
     /// <inheritdoc cref="ICoordClient.GetAndWatchAsync"/>
-    public async Task<Watched<ZnodeData?>> GetAndWatchAsync(string path, CancellationToken cancellationToken)
-    {
-        while (true)
-        {
-            Watched<ZnodeData>? found = await TryGetAndWatchAsync(path, cancellationToken).ConfigureAwait(false);
-            if (found is { } present)
-            {
-                return new(present.Value, present.Changed);
-            }
-
-            // Reading a missing znode sets no watch. Asking whether it exists does, unless it was created meanwhile.
-            Watched<Stat?> missing = await ExistsAndWatchAsync(path, cancellationToken).ConfigureAwait(false);
-            if (missing.Value is null)
-            {
-                return new(null, missing.Changed);
-            }
-        }
-    }
+    public Task<Watched<ZnodeData?>> GetAndWatchAsync(string path, CancellationToken cancellationToken) =>
+        WatchOrAwaitAsync<GetOperation, ZnodeData>(path, static at => new(at), OneShotKind.Data, cancellationToken);
 
     /// <inheritdoc cref="ICoordClient.TryGetAndWatchAsync"/>
-    public async Task<Watched<ZnodeData>?> TryGetAndWatchAsync(
-        string path, CancellationToken cancellationToken)
-    {
-        string serverPath = calls.Root.ToServer(path);
-        Task<WatchEvent>? changed = null;
-        var request = new Request<GetOperation, ZnodeData>(new(serverPath))
-        {
-            Watch = OneShotKind.Data,
-            Answered = (code, _) => changed = code == CoordErrorCode.Ok
-                ? calls.Session.Watches.AddOneShot(OneShotKind.Data, serverPath, path)
-                : null,
-        };
-        CoordResult<ZnodeData> result = await calls.SendRequestAsync(request, cancellationToken).ConfigureAwait(false);
-        Calls.ThrowUnless(result.Code, path, CoordErrorCode.NoNode);
-        return result.Succeeded ? new(result.Value, changed!) : null;
-    }
+    public Task<Watched<ZnodeData>?> TryGetAndWatchAsync(string path, CancellationToken cancellationToken) =>
+        TryWatchAsync<GetOperation, ZnodeData>(path, static at => new(at), OneShotKind.Data, cancellationToken);
 
     /// <inheritdoc cref="ICoordClient.GetChildrenAndWatchAsync"/>
-    public async Task<Watched<ZnodeChildren?>> GetChildrenAndWatchAsync(
-        string path, CancellationToken cancellationToken)
-    {
-        string serverPath = calls.Root.ToServer(path);
-        while (true)
-        {
-            Task<WatchEvent>? changed = null;
-            var request = new Request<ChildrenOperation, ZnodeChildren>(new(serverPath))
-            {
-                Watch = OneShotKind.Children,
-                Answered = (code, _) => changed = code == CoordErrorCode.Ok
-                    ? calls.Session.Watches.AddOneShot(OneShotKind.Children, serverPath, path)
-                    : null,
-            };
-            CoordResult<ZnodeChildren> result = await calls.SendRequestAsync(request, cancellationToken)
-                .ConfigureAwait(false);
-            Calls.ThrowUnless(result.Code, path, CoordErrorCode.NoNode);
-            if (result.Succeeded)
-            {
-                return new(result.Value, changed!);
-            }
-
-            Watched<Stat?> missing = await ExistsAndWatchAsync(path, cancellationToken).ConfigureAwait(false);
-            if (missing.Value is null)
-            {
-                return new(null, missing.Changed);
-            }
-        }
-    }
+    public Task<Watched<ZnodeChildren?>> GetChildrenAndWatchAsync(string path, CancellationToken cancellationToken) =>
+        WatchOrAwaitAsync<ChildrenOperation, ZnodeChildren>(
+            path, static at => new(at), OneShotKind.Children, cancellationToken);
 
     /// <summary>Asks the server who is before a contender for a lock.</summary>
     /// <param name="path">The lock's znode.</param>
@@ -155,46 +99,13 @@ internal sealed class WatchCalls(Calls calls)
     }
 
     /// <inheritdoc cref="ICoordClient.WatchDataAsync"/>
-    public async IAsyncEnumerable<ZnodeData?> WatchDataAsync(
-        string path, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        bool first = true;
-        ZnodeData? last = null;
-        while (true)
-        {
-            Watched<ZnodeData?> now =
-                await InsistAsync(() => GetAndWatchAsync(path, cancellationToken)).ConfigureAwait(false);
-            if (first || now.Value?.Stat.Mzxid != last?.Stat.Mzxid)
-            {
-                yield return now.Value;
-            }
-
-            first = false;
-            last = now.Value;
-            await now.Changed.WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-    }
+    public IAsyncEnumerable<ZnodeData?> WatchDataAsync(string path, CancellationToken cancellationToken) =>
+        FollowAsync(path, GetAndWatchAsync, static node => node?.Stat.Mzxid, cancellationToken);
 
     /// <inheritdoc cref="ICoordClient.WatchChildrenAsync"/>
-    public async IAsyncEnumerable<ZnodeChildren?> WatchChildrenAsync(
-        string path, [EnumeratorCancellation] CancellationToken cancellationToken)
-    {
-        bool first = true;
-        ZnodeChildren? last = null;
-        while (true)
-        {
-            Watched<ZnodeChildren?> now =
-                await InsistAsync(() => GetChildrenAndWatchAsync(path, cancellationToken)).ConfigureAwait(false);
-            if (first || now.Value?.Stat.Pzxid != last?.Stat.Pzxid || now.Value?.Stat.Czxid != last?.Stat.Czxid)
-            {
-                yield return now.Value;
-            }
-
-            first = false;
-            last = now.Value;
-            await now.Changed.WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-    }
+    public IAsyncEnumerable<ZnodeChildren?> WatchChildrenAsync(string path, CancellationToken cancellationToken) =>
+        FollowAsync(
+            path, GetChildrenAndWatchAsync, static list => (list?.Stat.Pzxid, list?.Stat.Czxid), cancellationToken);
 
     /// <inheritdoc cref="ICoordClient.WatchAsync"/>
     public async IAsyncEnumerable<WatchEvent> WatchAsync(
@@ -257,6 +168,66 @@ internal sealed class WatchCalls(Calls calls)
 
             sinceZxid = Math.Max(sinceZxid, portion.UpTo);
             more = portion.HasMore;
+        }
+    }
+
+    // Returns null, and sets no watch, if the znode does not exist.
+    private async Task<Watched<T>?> TryWatchAsync<TOperation, T>(
+        string path, Func<string, TOperation> operationAt, OneShotKind kind, CancellationToken cancellationToken)
+        where TOperation : struct, IOperation<T>
+    {
+        string serverPath = calls.Root.ToServer(path);
+        Task<WatchEvent>? changed = null;
+        var request = new Request<TOperation, T>(operationAt(serverPath))
+        {
+            Watch = kind,
+            Answered = (code, _) =>
+                changed = code == CoordErrorCode.Ok ? calls.Session.Watches.AddOneShot(kind, serverPath, path) : null,
+        };
+        CoordResult<T> result = await calls.SendRequestAsync(request, cancellationToken).ConfigureAwait(false);
+        Calls.ThrowUnless(result.Code, path, CoordErrorCode.NoNode);
+        return result.Succeeded ? new(result.Value, changed!) : null;
+    }
+
+    // Watches for the znode's creation if it does not exist.
+    private async Task<Watched<T?>> WatchOrAwaitAsync<TOperation, T>(
+        string path, Func<string, TOperation> operationAt, OneShotKind kind, CancellationToken cancellationToken)
+        where TOperation : struct, IOperation<T>
+    {
+        while (true)
+        {
+            if (await TryWatchAsync<TOperation, T>(path, operationAt, kind, cancellationToken).ConfigureAwait(false)
+                is { } present)
+            {
+                return new(present.Value, present.Changed);
+            }
+
+            // Reading a missing znode sets no watch. Asking whether it exists does, unless it was created meanwhile.
+            Watched<Stat?> missing = await ExistsAndWatchAsync(path, cancellationToken).ConfigureAwait(false);
+            if (missing.Value is null)
+            {
+                return new(default, missing.Changed);
+            }
+        }
+    }
+
+    // Yields the first value, and then each one of another version.
+    private static async IAsyncEnumerable<T> FollowAsync<T, TVersion>(
+        string path,
+        Func<string, CancellationToken, Task<Watched<T>>> read,
+        Func<T, TVersion> versionOf,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        for ((bool first, TVersion? last) = (true, default); ; first = false)
+        {
+            Watched<T> now = await InsistAsync(() => read(path, cancellationToken)).ConfigureAwait(false);
+            if (first || !Equals(versionOf(now.Value), last))
+            {
+                yield return now.Value;
+            }
+
+            last = versionOf(now.Value);
+            await now.Changed.WaitAsync(cancellationToken).ConfigureAwait(false);
         }
     }
 

@@ -217,14 +217,9 @@ internal sealed class CoordConfigurationProvider : ConfigurationProvider, IAsync
         {
             string aside = file + ".new";
             var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-            if (!OperatingSystem.IsWindows())
-            {
-                // A configuration may contain secrets.
-                options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-            }
-
             File.Delete(aside);
-            using (var output = new FileStream(aside, options))
+            // A configuration may contain secrets.
+            using (FileStream output = SecretFile.Open(aside, options))
             {
                 JsonSerializer.Serialize(output, content!, ConfigurationJson.Default.DictionaryStringString);
             }

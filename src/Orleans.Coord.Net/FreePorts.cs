@@ -89,6 +89,17 @@ internal static class FreePorts
     public static bool Overlap(IPEndPoint one, IPEndPoint other) =>
         one.Port == other.Port && (Covers(one.Address, other.Address) || Covers(other.Address, one.Address));
 
+    /// <summary>Why a port cannot be opened, and what to do; null for an unusual error.</summary>
+    public static string? RemedyFor(IPEndPoint endPoint, SocketException? error) => error?.SocketErrorCode switch
+    {
+        SocketError.AddressAlreadyInUse =>
+            $"port {endPoint.Port} is in use by another program: stop it, or choose another port",
+        SocketError.AccessDenied => $"this user may not listen on port {endPoint.Port}: choose a port above 1023",
+        SocketError.AddressNotAvailable =>
+            $"this machine has no address {endPoint.Address}: choose one of its own, or 0.0.0.0 for all",
+        _ => null,
+    };
+
     // A listener on all addresses of IPv6 usually takes those of IPv4 too.
     private static bool Covers(IPAddress wide, IPAddress narrow) => wide.Equals(narrow)
         || wide.Equals(IPAddress.IPv6Any)

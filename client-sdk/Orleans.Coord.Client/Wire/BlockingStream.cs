@@ -7,7 +7,7 @@ namespace Orleans.Coord.Client;
 /// <see cref="NetworkStream"/> cannot promise that. On Unix, .NET only imitates blocking on a socket that was ever
 /// non-blocking or asynchronous. If data arrives just as such a call begins to wait, the pool has to wake the caller.
 /// </summary>
-internal sealed class BlockingStream : Stream
+internal sealed class BlockingStream : SequentialStream
 {
     // Closing a socket waits for a poll on it, and not every system interrupts the poll.
     private const int LongestPollMs = 1_000;
@@ -22,20 +22,6 @@ internal sealed class BlockingStream : Stream
         _socket = socket;
         _ownsSocket = ownsSocket;
         socket.Blocking = false;
-    }
-
-    public override bool CanRead => true;
-
-    public override bool CanWrite => true;
-
-    public override bool CanSeek => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
     }
 
     public override int Read(Span<byte> buffer)
@@ -73,14 +59,6 @@ internal sealed class BlockingStream : Stream
     public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
 
     public override void Write(byte[] buffer, int offset, int count) => Write(buffer.AsSpan(offset, count));
-
-    public override void Flush()
-    {
-    }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

@@ -7,7 +7,7 @@ namespace Orleans.Coord.Migration.Import;
 /// Reads the output of snappy-java's <c>SnappyOutputStream</c>: a header, then compressed blocks, each after its
 /// length. A stream that was appended to has another header in the middle.
 /// </summary>
-internal sealed class SnappyStream(Stream stream) : Stream
+internal sealed class SnappyStream(Stream stream) : SequentialStream
 {
     private const int HeaderBytes = 16;
     private const int Compatible = 1;
@@ -24,19 +24,7 @@ internal sealed class SnappyStream(Stream stream) : Stream
     private int _blockEnd;
     private bool _hasBegun;
 
-    public override bool CanRead => true;
-
-    public override bool CanSeek => false;
-
     public override bool CanWrite => false;
-
-    public override long Length => throw new NotSupportedException();
-
-    public override long Position
-    {
-        get => throw new NotSupportedException();
-        set => throw new NotSupportedException();
-    }
 
     public override int Read(byte[] buffer, int offset, int count)
     {
@@ -53,16 +41,6 @@ internal sealed class SnappyStream(Stream stream) : Stream
         _position += part;
         return part;
     }
-
-    public override void Flush()
-    {
-    }
-
-    public override long Seek(long offset, SeekOrigin origin) => throw new NotSupportedException();
-
-    public override void SetLength(long value) => throw new NotSupportedException();
-
-    public override void Write(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     protected override void Dispose(bool disposing)
     {

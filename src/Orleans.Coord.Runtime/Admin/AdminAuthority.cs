@@ -114,13 +114,7 @@ internal sealed class AdminAuthority(Func<ReplicaHost?> replica, string? tokenFi
             return;
         }
 
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        using var stream = new FileStream(file, options);
+        using FileStream stream = SecretFile.Open(file, new() { Mode = FileMode.CreateNew, Access = FileAccess.Write });
         stream.Write(Encoding.ASCII.GetBytes(
             Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(TokenBytes)) + "\n"));
         DurableFile.Sync(stream);

@@ -65,14 +65,9 @@ internal sealed class FolderStore(string folder) : IBackupStore
         string partial = $"{path}.{Guid.NewGuid():N}{Unfinished}";
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
         var options = new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
-        }
-
         try
         {
-            await using (var file = new FileStream(partial, options))
+            await using (FileStream file = SecretFile.Open(partial, options, UnixFileMode.GroupRead))
             {
                 await content.CopyToAsync(file, cancellationToken);
                 DurableFile.Sync(file);

@@ -26,12 +26,7 @@ internal sealed class AuditFile : IDisposable
         {
             Mode = FileMode.Append, Access = FileAccess.Write, Share = FileShare.Read, BufferSize = 0,
         };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.GroupRead;
-        }
-
-        var file = new FileStream(path, options);
+        FileStream file = SecretFile.Open(path, options, UnixFileMode.GroupRead);
         if (!file.CanSeek)
         {
             file.Dispose();

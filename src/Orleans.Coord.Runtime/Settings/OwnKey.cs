@@ -47,13 +47,7 @@ internal static class OwnKey
     /// <exception cref="UnauthorizedAccessException">The folder may not be written.</exception>
     public static void Write(string file)
     {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        using var stream = new FileStream(file, options);
+        using FileStream stream = SecretFile.Open(file, new() { Mode = FileMode.CreateNew, Access = FileAccess.Write });
         stream.Write(Encoding.ASCII.GetBytes(EnsembleKey.NewText() + "\n"));
         DurableFile.Sync(stream);
         DurableFile.SyncName(file);

@@ -7,19 +7,17 @@ internal static class PrivateFile
 {
     /// <summary>Opens an empty file for writing. If it is new, nobody else can read it at any moment.</summary>
     public static FileStream Create(string path) =>
-        Open(path, new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write });
+        SecretFile.Open(path, new FileStreamOptions { Mode = FileMode.Create, Access = FileAccess.Write });
 
     /// <summary>Opens a file for reading and writing. If it is new, nobody else can read it at any moment.</summary>
-    public static FileStream Open(string path, FileMode mode, int bufferBytes) => Open(path, new FileStreamOptions
-    {
-        Mode = mode, Access = FileAccess.ReadWrite, Share = FileShare.None, BufferSize = bufferBytes,
-    });
+    public static FileStream Open(string path, FileMode mode, int bufferBytes) => SecretFile.Open(
+        path, new() { Mode = mode, Access = FileAccess.ReadWrite, Share = FileShare.None, BufferSize = bufferBytes });
 
     /// <summary>Opens a temporary file, which is gone when it is closed, or when the process is killed.</summary>
     public static FileStream Temporary()
     {
         string path = Path.Combine(Path.GetTempPath(), $"coord-{Guid.NewGuid():N}");
-        FileStream file = Open(path, new FileStreamOptions
+        FileStream file = SecretFile.Open(path, new FileStreamOptions
         {
             Mode = FileMode.CreateNew,
             Access = FileAccess.ReadWrite,
@@ -89,15 +87,5 @@ internal static class PrivateFile
         {
             File.Delete(partial);
         }
-    }
-
-    private static FileStream Open(string path, FileStreamOptions options)
-    {
-        if (!OperatingSystem.IsWindows() && options.Mode != FileMode.Open)
-        {
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        }
-
-        return new FileStream(path, options);
     }
 }

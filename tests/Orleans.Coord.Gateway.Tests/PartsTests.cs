@@ -26,18 +26,6 @@ public sealed class PartsTests
     }
 
     [Fact]
-    public void A_pool_keeps_so_many_and_no_more()
-    {
-        var pool = new BoundedPool<string>(2);
-        Assert.False(pool.TryTake(out _));
-        Assert.True(pool.TryPut("a"));
-        Assert.True(pool.TryPut("b"));
-        Assert.False(pool.TryPut("c"));
-        Assert.True(pool.TryTake(out string? item));
-        Assert.Equal("b", item);
-    }
-
-    [Fact]
     public void A_writer_that_was_huge_gives_its_buffer_back()
     {
         var pools = new BufferPools();

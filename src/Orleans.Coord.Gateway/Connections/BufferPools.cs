@@ -17,7 +17,8 @@ internal sealed class BufferPools
     private const int LargestPooledWriterBytes = 128 * 1024;
     private const int MostPooledBytes = 8 << 20;
 
-    private readonly BoundedPool<FrameBatch> _batches = new(PooledBatches);
+    private readonly Lock _batchLock = new();
+    private readonly Stack<FrameBatch> _batches = new(PooledBatches);
     private readonly Lock _lock = new();
     private readonly Stack<JuteWriter> _writers = [];
     private int _pooledBytes;
@@ -53,8 +54,23 @@ internal sealed class BufferPools
     }
 
     /// <summary>A batch without frames.</summary>
-    public FrameBatch RentBatch() => _batches.TryTake(out FrameBatch? batch) ? batch : new FrameBatch(this);
+    public FrameBatch RentBatch()
+    {
+        lock (_batchLock)
+        {
+            return _batches.TryPop(out FrameBatch? batch) ? batch : new FrameBatch(this);
+        }
+    }
 
     /// <summary>Takes a batch back.</summary>
-    public void Return(FrameBatch batch) => _batches.TryPut(batch);
+    public void Return(FrameBatch batch)
+    {
+        lock (_batchLock)
+        {
+            if (_batches.Count < PooledBatches)
+            {
+                _batches.Push(batch);
+            }
+        }
+    }
 }

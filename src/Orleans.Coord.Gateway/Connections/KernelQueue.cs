@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using System.Runtime.InteropServices;
 
 namespace Orleans.Coord.Gateway;
 
@@ -51,7 +50,20 @@ internal static class KernelQueue
     /// <summary>
     /// Keeps the queue short. Bytes that are on their way do not count, so a distant client stays as fast.
     /// </summary>
-    public static void Limit(Socket socket) => SetLimit(socket, MaxBytes);
+    public static void Limit(Socket socket)
+    {
+        try
+        {
+            if (OperatingSystem.IsLinux())
+            {
+                socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, LimitOption, BitConverter.GetBytes(MaxBytes));
+            }
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            // Some sandboxes do not know this option. Or the connection is over already.
+        }
+    }
 
     /// <summary>Sets whether closing the socket resets the connection, which frees the queue.</summary>
     public static void DropAtClose(Socket socket, bool drops)
@@ -109,22 +121,6 @@ internal static class KernelQueue
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
             return default;
-        }
-    }
-
-    private static void SetLimit(Socket socket, int bytes)
-    {
-        try
-        {
-            if (OperatingSystem.IsLinux())
-            {
-                socket.SetRawSocketOption(
-                    (int)SocketOptionLevel.Tcp, LimitOption, MemoryMarshal.AsBytes(new ReadOnlySpan<int>(in bytes)));
-            }
-        }
-        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
-        {
-            // Some sandboxes do not know this option. Or the connection is over already.
         }
     }
 }

@@ -73,7 +73,7 @@ internal static class SiloGateway
         AnonymousNetworks = AnonymousClients.NetworksOf(settings),
         MaxConnections = settings.UsableConnections,
         UnsentBytesOfAll = settings.MaxUnsentBytes,
-        AdminHosts = Words(settings.AdminHosts),
+        AdminHosts = Authentication.Split(settings.AdminHosts),
         Dashboard = settings.Dashboard,
         AdminSnapshotInterval = TimeSpan.FromMilliseconds(settings.AdminSnapshotIntervalMs),
         AdminEndPoint = settings.AdminPort == 0 ? null : new IPEndPoint(listenOn.Address, settings.AdminPort),
@@ -98,11 +98,9 @@ internal static class SiloGateway
 
     // Strangers learn only as much as from ZooKeeper. A client with a certificate is not a stranger.
     private static IReadOnlyList<string> FourLetterWordsOf(CoordSettings settings, IPEndPoint listenOn) =>
-        settings.FourLetterWords.Length > 0 ? settings.FourLetterWords == "none" ? [] : Words(settings.FourLetterWords)
+        settings.FourLetterWords == "none" ? []
+        : settings.FourLetterWords.Length > 0 ? Authentication.Split(settings.FourLetterWords)
         : IPAddress.IsLoopback(listenOn.Address) || settings.ClientTls is { Only: true, ClientAuth: "need" }
             ? new GatewayOptions().FourLetterWords
         : ["srvr"];
-
-    private static string[] Words(string list) =>
-        list.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 }

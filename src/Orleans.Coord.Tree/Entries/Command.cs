@@ -74,48 +74,29 @@ public readonly ref struct Command
         var options = (CommandOptions)reader.ReadByte();
         long time = CommandCodec.HasWideLevel(payload) ? (reader.ReadLong() << 8) >> 8 : reader.ReadLong();
         long session = reader.ReadLong();
+        var head = new Command { Kind = kind, Level = level, Options = options, Time = time, SessionId = session };
         command = kind switch
         {
-            CommandKind.Request => new Command
+            CommandKind.Request => head with
             {
-                Kind = kind,
-                Level = level,
-                Options = options,
-                Time = time,
-                SessionId = session,
                 Generation = reader.ReadInt(),
                 Position = reader.ReadLong(),
                 Op = (OpCode)reader.ReadInt(),
                 Identities = reader.ReadBuffer(),
                 Body = reader.Rest,
             },
-            CommandKind.CreateSession or CommandKind.AttachSession => new Command
+            CommandKind.CreateSession or CommandKind.AttachSession => head with
             {
-                Kind = kind,
-                Level = level,
-                Options = options,
-                Time = time,
-                SessionId = session,
                 Ticket = (ulong)reader.ReadLong(),
                 TimeoutMs = reader.ReadInt(),
                 PasswordHash = reader.ReadBuffer(),
             },
-            CommandKind.ExpireSession => new Command
+            CommandKind.ExpireSession => head with
             {
-                Kind = kind,
-                Level = level,
-                Options = options,
-                Time = time,
-                SessionId = session,
                 Generation = reader.ReadInt(),
             },
-            CommandKind.RestorePart or CommandKind.Part => new Command
+            CommandKind.RestorePart or CommandKind.Part => head with
             {
-                Kind = kind,
-                Level = level,
-                Options = options,
-                Time = time,
-                SessionId = session,
                 Part = reader.ReadInt(),
                 Parts = reader.ReadInt(),
                 Body = reader.Rest,

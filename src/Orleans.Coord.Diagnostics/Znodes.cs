@@ -35,16 +35,9 @@ internal static class Znodes
     /// <summary>Parents before their children, siblings by name.</summary>
     public static int Compare(string a, string b)
     {
-        int length = Math.Min(a.Length, b.Length);
-        for (int i = 0; i < length; i++)
-        {
-            if (a[i] != b[i])
-            {
-                return a[i] == '/' ? -1 : b[i] == '/' ? 1 : a[i].CompareTo(b[i]);
-            }
-        }
-
-        return a.Length.CompareTo(b.Length);
+        int i = a.AsSpan().CommonPrefixLength(b);
+        return i == a.Length || i == b.Length ? a.Length.CompareTo(b.Length)
+            : a[i] == '/' ? -1 : b[i] == '/' ? 1 : a[i].CompareTo(b[i]);
     }
 
     /// <summary>Which kind a znode is: persistent, ephemeral, container or ttl.</summary>

@@ -410,24 +410,6 @@ internal sealed class LiveZooKeeper(
 
     private static bool IsEphemeral(in Stat stat) => ZooKeeperOwner.Of(stat.EphemeralOwner).Session != 0;
 
-    // A caller that may read a list but not change it sees no digests, so they would be lost.
-    private static bool IsMasked(ReadOnlySpan<byte> acl)
-    {
-        const int MinEntryBytes = 12;
-        var reader = new JuteReader(acl);
-        for (int left = reader.ReadCount(MinEntryBytes); left > 0; left--)
-        {
-            reader.ReadInt();
-            bool isDigest = reader.ReadString().SequenceEqual("digest"u8);
-            if (reader.ReadString().EndsWith(":x"u8) && isDigest)
-            {
-                return true;
-            }
-        }
-
-        return false;
-    }
-
     private void TakeAcl(string path, byte[] body)
     {
         if (!_halves.Remove(path, out (Stat Stat, byte[]? Data) half))
@@ -436,11 +418,13 @@ internal sealed class LiveZooKeeper(
         }
 
         var reader = new JuteReader(body);
-        reader.SkipAcl();
+        Acl[] entries = reader.ReadAcl();
         Stat stat = LastStat(path, ref reader);
         bool isOne = stat.Aversion == half.Stat.Aversion && stat.Czxid == half.Stat.Czxid;
         byte[]? acl = body[..^StatBytes];
-        if (IsMasked(acl))
+
+        // A caller that may read a list but not change it sees no digests, so they would be lost.
+        if (Cli.TreeExport.IsHidden(entries))
         {
             if (!IsEphemeral(half.Stat))
             {

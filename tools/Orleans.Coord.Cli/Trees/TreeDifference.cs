@@ -14,38 +14,14 @@ internal sealed record TreeDifference(string Below, DumpedZnode? Left, DumpedZno
     /// <param name="right">The second subtree, in the same order.</param>
     /// <param name="withAcl">Whether to compare access control lists.</param>
     public static List<TreeDifference> Between(
-        IReadOnlyList<DumpedZnode> left, IReadOnlyList<DumpedZnode> right, bool withAcl)
-    {
-        var found = new List<TreeDifference>();
-        int i = 0;
-        int j = 0;
-        while (i < left.Count || j < right.Count)
-        {
-            int order = i == left.Count ? 1 : j == right.Count ? -1 : Znodes.Compare(left[i].Below, right[j].Below);
-            if (order < 0)
-            {
-                found.Add(new(left[i].Below, left[i], null));
-                i++;
-            }
-            else if (order > 0)
-            {
-                found.Add(new(right[j].Below, null, right[j]));
-                j++;
-            }
-            else
-            {
-                if (!AreEqual(left[i], right[j], withAcl))
-                {
-                    found.Add(new(left[i].Below, left[i], right[j]));
-                }
-
-                i++;
-                j++;
-            }
-        }
-
-        return found;
-    }
+        IReadOnlyList<DumpedZnode> left, IReadOnlyList<DumpedZnode> right, bool withAcl) =>
+    [
+        .. left.FullJoin(
+                right, static one => one.Below, static two => two.Below,
+                static (one, two) => new TreeDifference((one ?? two)!.Below, one, two))
+            .Where(pair => pair is not { Left: { } one, Right: { } two } || !AreEqual(one, two, withAcl))
+            .OrderBy(static pair => pair.Below, Comparer<string>.Create(Znodes.Compare)),
+    ];
 
     private static bool AreEqual(DumpedZnode one, DumpedZnode two, bool withAcl) =>
         one.Kind == two.Kind && one.Data.Span.SequenceEqual(two.Data.Span)

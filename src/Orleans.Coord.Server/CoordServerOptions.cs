@@ -44,7 +44,7 @@ public sealed class CoordServerOptions
     /// <c>["ClientTls:Port"] = "2281"</c>. They override the properties. <c>["Cluster"]</c> takes the place of
     /// <see cref="Members"/> and <see cref="ReplicaId"/>.
     /// </summary>
-    public IDictionary<string, string?> Settings { get; } =
+    public IDictionary<string, string?> Settings { get; private set; } =
         new Dictionary<string, string?>(SaslUserNames.Comparer);
 
     /// <summary>Where the server logs, under <c>Orleans.Coord</c>; null for nowhere.</summary>
@@ -61,24 +61,8 @@ public sealed class CoordServerOptions
 
     internal CoordServerOptions Clone()
     {
-        var copy = new CoordServerOptions
-        {
-            DataDirectory = DataDirectory,
-            InMemory = InMemory,
-            Port = Port,
-            Address = Address,
-            ReplicaId = ReplicaId,
-            Members = Members,
-            EnsembleKey = EnsembleKey,
-            TickTime = TickTime,
-            LoggerFactory = LoggerFactory,
-            TimeProvider = TimeProvider,
-        };
-        foreach (KeyValuePair<string, string?> setting in Settings)
-        {
-            copy.Settings.Add(setting);
-        }
-
+        var copy = (CoordServerOptions)MemberwiseClone();
+        copy.Settings = new Dictionary<string, string?>(Settings, SaslUserNames.Comparer);
         return copy;
     }
 

@@ -202,7 +202,7 @@ internal sealed class CrashWorld : ILogStoreObserver
             terms = [.. now.Terms];
         }
 
-        _states.Add(new LogState(changes ? state : now.HardState, now.Base, terms));
+        _states.Add(now with { HardState = changes ? state : now.HardState, Terms = terms });
         log.Append(entries.ToArray(), changes ? state : null, _states.Count - 1);
     }
 
@@ -250,8 +250,12 @@ internal sealed class CrashWorld : ILogStoreObserver
         }
         else
         {
-            // What a snapshot stands for is committed, hence never replaced.
-            _states[^1] = Now with { Committed = Math.Max(Now.Committed, metadata.Index.Value) };
+            // What an own snapshot stands for is committed, hence never replaced. A leader's may contradict the log.
+            if (_installing is null)
+            {
+                _states[^1] = Now with { Committed = Math.Max(Now.Committed, metadata.Index.Value) };
+            }
+
             writer.Commit();
         }
     }

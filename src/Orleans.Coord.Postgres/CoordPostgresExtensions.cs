@@ -43,9 +43,10 @@ public static class CoordPostgresExtensions
             var database =
                 new Database(connectionString, "The argument of AddCoordPostgres", options.ConfigureDataSource);
             var plan = ReplicaPlan.Of(options, builder.Environment, database.Hosts);
-            // The host disposes what a factory has given it. It asks for this early, and so disposes it late.
+            // The host disposes its services in the reverse order of their creation. After a failed start, that is when
+            // the silo leaves the table. So the table asks for the database, which then is older than the silo.
             builder.Services.AddSingleton(_ => database).AddSingleton(plan)
-                .AddSingleton(new MembershipTable(database, plan.Name))
+                .AddSingleton(services => new MembershipTable(services.GetRequiredService<Database>(), plan.Name))
                 .AddSingleton<Reachability>()
                 .AddSingleton<ApplicationStart>()
                 .AddHostedService(static services => services.GetRequiredService<ApplicationStart>())

@@ -147,6 +147,17 @@ public sealed class AddCoordPostgresTests(SharedServer shared) : IClassFixture<S
         }
     }
 
+    [PostgresFact]
+    public async Task A_replica_whose_start_fails_leaves_the_table_also_if_its_silo_is_the_first_service()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        HostApplicationBuilder builder = Replica.Builder();
+        builder.UseOrleans(static _ => { }).AddCoordPostgres(database).Services.AddHostedService<FailingService>();
+
+        await Assert.ThrowsAsync<NotSupportedException>(() => Replica.StartAsync(builder));
+        Assert.Equal((int)SiloStatus.Dead, await AskAsync(database, "SELECT status FROM coord_silo"));
+    }
+
     [Fact]
     public async Task An_application_with_its_own_Orleans_is_sent_to_AddCoord()
     {
@@ -219,5 +230,12 @@ public sealed class AddCoordPostgresTests(SharedServer shared) : IClassFixture<S
         {
             return false;
         }
+    }
+
+    private sealed class FailingService : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken) => throw new NotSupportedException();
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 }

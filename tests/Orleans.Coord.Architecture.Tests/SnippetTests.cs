@@ -34,6 +34,10 @@ public sealed class SnippetTests
         "tests/Orleans.Coord.Server.Tests/Cookbook.cs",
         "tests/Orleans.Coord.Server.Tests/AspireTests.cs") > 8);
 
+    [Fact]
+    public void Examples_of_the_page_on_grain_storage_are_compiled() =>
+        Assert.Equal(3, CheckExamples("docs/GRAIN-STORAGE.md", "tests/Moving.Application/DocumentedStore.cs"));
+
     // Returns how many there are.
     private static int CheckExamples(string page, params string[] sources)
     {

@@ -107,6 +107,14 @@ public sealed class SingletonStartTests : IAsyncLifetime
         await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IPollerGrain>("cid").AddAsync();
         await RefusedAsync(stranger.SetAsync($"{Root}/poller%2Fcid", "{}"u8.ToArray()));
 
+        // An operator's own list stays, also if it lets the silo change no ACL.
+        Acl[] chosen =
+            [new(Permissions.All & ~Permissions.Admin, "auth", ""), new(Permissions.Read, "world", "anyone")];
+        await own.CreateAsync($"{Root}/poller%2Fdee", acl: chosen);
+        await host.Services.GetRequiredService<CoordSingletonKeys>().AddAsync(PollerGrain.Name, "dee");
+        await host.Services.GetRequiredService<IGrainFactory>().GetGrain<IPollerGrain>("dee").AddAsync();
+        Assert.False((await stranger.GetAsync($"{Root}/poller%2Fdee")).Data.IsEmpty);
+
         static async Task RefusedAsync(Task write) =>
             Assert.Equal(CoordErrorCode.NoAuth, (await Assert.ThrowsAsync<CoordException>(() => write)).Code);
     }

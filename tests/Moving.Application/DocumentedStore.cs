@@ -15,7 +15,8 @@ internal static class DocumentedStore
             .AddAdoNetGrainStorage("coord", store =>
             {
                 store.Invariant = "Npgsql";
-                store.ConnectionString = $"{database};Application Name=coord;No Reset On Close=true;Connection Lifetime=5";
+                store.ConnectionString =
+                    $"{database};Application Name=coord;No Reset On Close=true;Connection Lifetime=5";
             })
             .AddCoord(coord => coord.GrainStorage = "coord")
             .AddCoordSingleton<Importer>());

@@ -21,6 +21,16 @@ import zkwire
 # The short run has the unit tests of what Windows does differently.
 SHORT = {"Orleans.Coord.Wal.Tests": ("PortableDiskTests", "RecordDiskTests"),
          "Orleans.Coord.SiloHost.Tests": ("OpenFilesTests",)}
+# .NET 10 lacks this method. It only has to compile there, because the test compares no trees.
+FULL_JOIN = """namespace System.Linq;
+
+internal static class FullJoins
+{
+    public static IEnumerable<TResult> FullJoin<T, TKey, TResult>(this IEnumerable<T> left, IEnumerable<T> right,
+        Func<T, TKey> leftKey, Func<T, TKey> rightKey, Func<T?, T?, TResult> result) =>
+        throw new NotSupportedException();
+}
+"""
 
 
 def test_files(windows):
@@ -101,6 +111,7 @@ def test_sdk(windows):
 def for_sdk_10(clone):
     """conda-forge has no newer SDK for Windows, so the clone is built for .NET 10."""
     (clone / "global.json").unlink()
+    (clone / "tools/Orleans.Coord.Cli/FullJoin.cs").write_text(FULL_JOIN)
     support = "tests/Orleans.Coord.TestSupport/Orleans.Coord.TestSupport.csproj"
     logging = '<PackageReference Include="Microsoft.Extensions.Logging.Abstractions" />'
     for name, old, new in (

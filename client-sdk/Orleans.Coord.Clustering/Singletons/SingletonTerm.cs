@@ -99,8 +99,9 @@ internal sealed class SingletonTerm(SingletonClass kind, string key, Action<stri
 
         // If the key was removed and added again while a term asked for the lock, the lock has created this znode as
         // its parent, without the protection of a login.
-        if (kind.IsKeyed && stored is { Data.IsEmpty: true, Stat.Aversion: 0 }
-            && _keeper.Acl != _keeper.Source.Options.DefaultAcl)
+        IReadOnlyList<Acl> ofParents = _keeper.Source.Options.DefaultAcl;
+        if (kind.IsKeyed && stored is { Data.IsEmpty: true, Stat.Aversion: 0 } && _keeper.Acl != ofParents
+            && (await client.GetAclAsync(StatePath, lost).ConfigureAwait(false)).Entries.SequenceEqual(ofParents))
         {
             await client.TrySetAclAsync(StatePath, _keeper.Acl, aclVersion: 0, lost).ConfigureAwait(false);
         }

@@ -3,6 +3,7 @@
 // processor time. So the caller can warm the process up, and let several processes race at the same time.
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime;
 using System.Text.Json;
 using Orleans.Coord.Locks;
 
@@ -41,6 +42,7 @@ while (Console.ReadLine() is { } line)
 {
     var time = TimeSpan.FromSeconds(double.Parse(line, CultureInfo.InvariantCulture));
     (TimeSpan cpu, long allocated) = (Environment.CpuUsage.TotalTime, GC.GetTotalAllocatedBytes());
+    TimeSpan compiling = JitInfo.GetCompilationTime();
     long start = Stopwatch.GetTimestamp();
     List<int>[] waits =
         await Task.WhenAll(contenders.Select((_, number) => Task.Run(() => RaceAsync(number, start, time))));
@@ -48,6 +50,7 @@ while (Console.ReadLine() is { } line)
     {
         cpuUs = (Environment.CpuUsage.TotalTime - cpu).TotalMicroseconds,
         bytes = GC.GetTotalAllocatedBytes() - allocated,
+        compilingUs = (JitInfo.GetCompilationTime() - compiling).TotalMicroseconds,
         waitsUs = waits,
     }));
 }

@@ -87,7 +87,7 @@ def test_samples(_):
 
 @suite.long_only
 def test_sdk(windows):
-    """Windows' SDK builds the solution in a clone, and coord.cmd starts a silo and writes to it"""
+    """Windows' SDK builds the solution in a clone, and coord.cmd starts a silo, writes to it, and packs"""
     clone = windows.folder / "clone"
     subprocess.run(["git", "clone", "--quiet", "--depth", "1", servers.REPOSITORY.as_uri(), clone], check=True)
     # Windows' SDK takes the packages that this machine has. It is another patch, so it may get a later one of its own.
@@ -106,6 +106,8 @@ def test_sdk(windows):
         windows.run(*coord, "create", "/hello", "world", "--servers", f"{servers.HOST}:{port}", folder=clone)
         assert zkwire.Client(port).must(zkwire.get("/hello"))[4:9] == b"world"
         windows.end_processes()
+    made = windows.run(*coord, "pack", folder=clone, seconds=2400, **settings)
+    assert all(f"{name}.{packages.version()}.nupkg" in made for name in packages.NAMES), made
 
 
 def for_sdk_10(clone):
@@ -116,6 +118,7 @@ def for_sdk_10(clone):
     logging = '<PackageReference Include="Microsoft.Extensions.Logging.Abstractions" />'
     for name, old, new in (
             ("Directory.Build.props", "net11.0", "net10.0"), ("coord.cmd", "net11.0", "net10.0"),
+            ("client-sdk/Package.props", "net8.0;net10.0;net11.0", "net10.0"),
             (support, "</ItemGroup>", logging + "</ItemGroup>")):
         (clone / name).write_bytes((clone / name).read_bytes().replace(old.encode(), new.encode()))
 

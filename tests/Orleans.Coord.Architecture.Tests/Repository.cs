@@ -8,7 +8,7 @@ internal static class Repository
     /// <summary>The hand-written C# files, as paths relative to the root.</summary>
     public static IEnumerable<string> Sources() =>
         Directory.EnumerateFiles(Root, "*.cs", SearchOption.AllDirectories)
-            .Select(f => Path.GetRelativePath(Root, f))
-            .Where(f => !f.Split(Path.DirectorySeparatorChar).Any(part => part is "bin" or "obj" or "artifacts"))
+            .Select(f => Path.GetRelativePath(Root, f).Replace('\\', '/'))
+            .Where(f => !f.Split('/').Any(part => part is "bin" or "obj" or "artifacts"))
             .Where(f => !f.EndsWith(".g.cs", StringComparison.Ordinal));
 }

@@ -24,7 +24,8 @@ public sealed class ZooCfgTests : IDisposable
         someone.elses=secret
         """;
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("coord-zoocfg-").FullName;
+    // In a zoo.cfg, a backslash would be an escape.
+    private readonly string _folder = Directory.CreateTempSubdirectory("coord-zoocfg-").FullName.Replace('\\', '/');
     private readonly StringWriter _output = new();
     private readonly StringWriter _notes = new();
 

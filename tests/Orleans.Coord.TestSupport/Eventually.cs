@@ -3,7 +3,8 @@ namespace Orleans.Coord.Testing;
 /// <summary>Waits for what must become true, far longer than it takes on the busiest machine.</summary>
 public static class Eventually
 {
-    public static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
+    public static readonly TimeSpan Patience =
+        TimeSpan.Parse(Environment.GetEnvironmentVariable("COORD_PATIENCE") ?? "00:03:00", formatProvider: null);
 
     public static Task TrueAsync(Func<bool> condition, string what) =>
         TrueAsync(() => Task.FromResult(condition()), what);

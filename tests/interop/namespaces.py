@@ -336,7 +336,8 @@ def test_flooded(cluster):
     def ping_passes():
         # Without a rate, reads are answered before a later ping. At this rate they need longer than any test waits.
         client.send(*[zkwire.exists("/")] * 1000)
-        replies = [client.receive_reply()]
+        # Only a ping that is read on its own passes. By the third answer, the silo has read all that came before.
+        replies = [client.receive_reply() for _ in range(3)]
         client.send_bytes(zkwire.frame(zkwire.integer(PING_XID) + zkwire.integer(PING)))
         while replies[-1].xid != PING_XID:
             replies.append(client.receive_reply())

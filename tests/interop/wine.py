@@ -8,17 +8,22 @@ import signal
 import subprocess
 import tempfile
 import unittest
-import xml.etree.ElementTree as xml
 from pathlib import Path
 
 import servers
 import tools
 
 WINE = Path("/usr/lib/wine/wine64")
-# `dotnet vstest` hangs under Wine.
-RUNNER = "xunit.runner.console/2.9.3/tools/net6.0"
-# Wine's error for each elliptic-curve key. A test that meets it cannot run there.
-NO_CURVES = "0x80090029"
+RUNNER = servers.program_of("tests/Wine.Runner")
+UTILITY = "xunit.runner.utility.netcoreapp10.dll"
+# The copy beside the tests is machine code for Linux.
+PORTABLE_PROGRAM = servers.REPOSITORY / "silo-host/obj/Release/net11.0/Orleans.Coord.SiloHost.dll"
+# Wine's errors for elliptic-curve keys. A test that meets one cannot run there.
+NO_CURVES = ("0x80090029", "0xc1000002", "Cryptography.Cryptographi")
+# Under Wine, a few in a hundred accepted connections end at once, whichever program listens. So a failed test runs
+# again, and at first it does not wait long.
+REPEATS = 2
+FIRST_PATIENCE = "00:00:30"
 
 
 def path_of(file):
@@ -28,6 +33,12 @@ def path_of(file):
 
 def package_folder():
     return Path(os.environ.get("NUGET_PACKAGES") or Path.home() / ".nuget/packages")
+
+
+def _failed(cases):
+    """The tests that have failed, but for those that need a key."""
+    return [case for case in cases.values() if case["failure"]
+            and not any(error in case["failure"] for error in NO_CURVES)]
 
 
 class Wine:
@@ -86,24 +97,42 @@ class Wine:
         copy = tests.parents[2] / "wine" / tests.parent.name
         shutil.rmtree(copy, ignore_errors=True)
         shutil.copytree(tests.parent, copy, copy_function=os.link)
-        for file in (package_folder() / RUNNER).glob("*.dll"):
-            if not (copy / file.name).exists():
-                shutil.copy(file, copy)
+        servers.build(RUNNER)
+        shutil.copy(RUNNER, copy)
+        shutil.copy(RUNNER.with_name(UTILITY), copy)
+        if (program := copy / PORTABLE_PROGRAM.name).exists():
+            program.unlink()
+            shutil.copy(PORTABLE_PROGRAM, program)
+        needs = json.loads(tests.with_suffix(".deps.json").read_text())
+        [own] = [listed for target in needs["targets"].values() for name, listed in target.items()
+                 if name.startswith(f"{project}/")]
+        own["runtime"][UTILITY] = {}
+        (copy / f"{RUNNER.stem}.deps.json").write_text(json.dumps(needs))
         settings = json.loads(tests.with_suffix(".runtimeconfig.json").read_text())
-        # The runner needs this switch under Wine.
+        # xunit needs this switch under Wine.
         settings["runtimeOptions"]["configProperties"]["Switch.System.Reflection.ForceEmitInvoke"] = True
-        (copy / "xunit.console.runtimeconfig.json").write_text(json.dumps(settings))
-        results = copy / "results.xml"
-        said = self.run(*self.dotnet, "xunit.console.dll", tests.name, "-xml", results.name, "-nologo", "-nocolor",
-                        *filters, folder=copy, check=False, seconds=seconds)
-        assert results.exists(), f"{project} ended before its result:\n{said[-3000:]}"
-        assembly = xml.parse(results).find("assembly")
-        failures = [f"{case.get('name')}: {case.findtext('failure/message')[:300]}"
-                    for case in assembly.iterfind(".//failure/..") if NO_CURVES not in case.findtext("failure/message")]
+        (copy / f"{RUNNER.stem}.runtimeconfig.json").write_text(json.dumps(settings))
+
+        cases = self._results(copy / tests.name, filters, seconds, COORD_PATIENCE=FIRST_PATIENCE)
+        assert cases, f"no test of {project} has run"
+        for _ in range(REPEATS):
+            if methods := {case["method"] for case in _failed(cases)}:
+                only = [word for method in methods for word in ("-method", method)]
+                again = self._results(copy / tests.name, only, seconds)
+                cases.update({name: case for name, case in again.items() if not case["failure"]})
+        failures = [f"{case['name']}: {case['failure'][:300]!r}" for case in _failed(cases)]
         assert not failures, "\n".join([f"{len(failures)} tests of {project} failed", *failures])
-        passed = int(assembly.get("passed"))
-        assert passed, f"no test of {project} has run:\n{said}"
-        return passed, int(assembly.get("failed"))
+        keyed = sum(bool(case["failure"]) for case in cases.values())
+        return len(cases) - keyed, keyed
+
+    def _results(self, tests, filters, seconds, **environment):
+        results = tests.with_name("results.jsonl")
+        results.write_text("")
+        said = self.run(*self.dotnet, RUNNER.name, tests.name, results.name, *filters, folder=tests.parent,
+                        check=False, seconds=seconds, **environment)
+        lines = results.read_text().splitlines()
+        assert lines[-1:] == ["end"], f"{tests.stem} has not ended, after {len(lines)} tests:\n{said[:1000]}"
+        return {case["name"]: case for case in map(json.loads, lines[:-1])}
 
     def _start(self):
         # Otherwise Wine's own services would start with a test's program, and keep its output open.

@@ -15,7 +15,8 @@ internal sealed record NumberedFile(string Path, long Zxid, string Suffix)
     /// <summary>The files of a folder with a prefix, by zxid.</summary>
     public static List<NumberedFile> All(string folder, string prefix) =>
     [
-        .. Directory.EnumerateFiles(folder, prefix + "*")
+        .. Directory.EnumerateFiles(folder)
+            .Where(file => System.IO.Path.GetFileName(file).StartsWith(prefix, StringComparison.Ordinal))
             .Select(file => Of(file, prefix))
             .OfType<NumberedFile>()
             .OrderBy(static file => file.Zxid)

@@ -27,7 +27,7 @@ import zkwire
 
 DEADLINE = membership.DEADLINE
 RAFT, FORWARD = 1, 2
-APPEND, HEARTBEAT = 5, 7
+APPEND, HEARTBEAT = 14, 7
 LEVEL = 13
 WELCOME = 0
 MAX_GUESTS = 16
@@ -153,8 +153,9 @@ def heartbeat(sender, receiver, term):
 def unreadable_append(sender, receiver, term):
     """One entry that claims to be a command of this level."""
     payload = bytes([LEVEL << 4 | 1]) * 5
-    return (bytes([RAFT, LEVEL, 1, APPEND, sender, receiver])
-            + struct.pack("<qqqqiqBi", term, 0, 0, 0, 1, term, 1, len(payload)) + payload)
+    # As EntryPacker writes it: a command with its term and its length, and the mask for the payload's one whole word.
+    entry = struct.pack("<BqiI", 0xC1, term, len(payload), 1) + payload
+    return bytes([RAFT, LEVEL, 1, APPEND, sender, receiver]) + struct.pack("<qqqqi", term, 0, 0, 0, 1) + entry
 
 
 def forged_delete(path):

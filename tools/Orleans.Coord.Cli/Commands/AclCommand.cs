@@ -4,14 +4,8 @@ using System.Text.Json.Nodes;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord acl</c>.</summary>
-internal sealed class AclCommand : CliCommand
+internal sealed class AclCommand() : CliCommand("acl", "Show and set access control lists")
 {
-    /// <inheritdoc/>
-    public override string Name => "acl";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show and set access control lists";
-
     /// <inheritdoc/>
     public override IReadOnlyList<CliCommand> Parts { get; } = [new AclGetCommand(), new AclSetCommand()];
 
@@ -31,15 +25,9 @@ internal sealed class AclCommand : CliCommand
 }
 
 /// <summary><c>coord acl get</c>.</summary>
-internal sealed class AclGetCommand : CliCommand
+internal sealed class AclGetCommand() : CliCommand("get", "Show an access control list, one entry per line")
 {
     private readonly Argument<string> _path = PathArgument("path", "The znode");
-
-    /// <inheritdoc/>
-    public override string Name => "get";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show an access control list, one entry per line";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples => [("coord acl get /config", "its entries")];
@@ -73,7 +61,7 @@ internal sealed class AclGetCommand : CliCommand
 }
 
 /// <summary><c>coord acl set</c>.</summary>
-internal sealed class AclSetCommand : CliCommand
+internal sealed class AclSetCommand() : CliCommand("set", "Replace the whole list")
 {
     private readonly Argument<string> _path = PathArgument("path", "The znode");
     private readonly Argument<string[]> _entries = new("entries")
@@ -88,12 +76,6 @@ internal sealed class AclSetCommand : CliCommand
         Description = "Set the list only if it still has this version",
         HelpName = "N",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "set";
-
-    /// <inheritdoc/>
-    public override string Summary => "Replace the whole list";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord bench</c>.</summary>
-internal sealed class BenchCommand : CliCommand
+internal sealed class BenchCommand() : CliCommand("bench", "Measure the throughput and latency of the servers")
 {
     private readonly Option<string?> _time = new("--time")
     {
@@ -16,12 +16,6 @@ internal sealed class BenchCommand : CliCommand
     private readonly Option<int?> _depth = Number("--depth", "Outstanding requests of each session (default 8)");
     private readonly Option<int?> _size = Number("--size", "Bytes of data of each znode (default 100)");
     private readonly Option<int?> _znodes = Number("--znodes", "Total number of znodes (default 10000)");
-
-    /// <inheritdoc/>
-    public override string Name => "bench";
-
-    /// <inheritdoc/>
-    public override string Summary => "Measure the throughput and latency of the servers";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

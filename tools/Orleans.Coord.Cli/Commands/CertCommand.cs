@@ -7,7 +7,8 @@ using System.Security.Cryptography.X509Certificates;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord cert</c>.</summary>
-internal sealed class CertCommand : CliCommand
+internal sealed class CertCommand()
+    : CliCommand("cert", "Create certificates for silos and clients, with an authority for tests")
 {
     private const int DefaultDays = 365;
     private const int AuthorityYears = 10;
@@ -31,12 +32,6 @@ internal sealed class CertCommand : CliCommand
     {
         Description = "For applications and people. Without it, the owner of a certificate can act as a silo",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "cert";
-
-    /// <inheritdoc/>
-    public override string Summary => "Create certificates for silos and clients, with an authority for tests";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

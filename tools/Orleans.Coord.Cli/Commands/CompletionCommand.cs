@@ -3,16 +3,11 @@ using System.CommandLine;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord completion</c>.</summary>
-internal sealed class CompletionCommand : CliCommand
+internal sealed class CompletionCommand()
+    : CliCommand("completion", "Print a script that completes commands and paths in your shell")
 {
     private readonly Argument<string> _shell = new Argument<string>("shell") { Description = "bash, zsh, fish or pwsh" }
         .AcceptOnlyFromAmong([.. CompletionScripts.All.Keys]);
-
-    /// <inheritdoc/>
-    public override string Name => "completion";
-
-    /// <inheritdoc/>
-    public override string Summary => "Print a script that completes commands and paths in your shell";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

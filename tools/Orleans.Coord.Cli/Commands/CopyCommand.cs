@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord cp</c>.</summary>
-internal sealed class CopyCommand : CliCommand
+internal sealed class CopyCommand() : CliCommand("cp", "Copy a znode, with -r a subtree, also to another ensemble")
 {
     private readonly Argument<string> _from = PathArgument("from", "What to copy");
     private readonly Argument<string> _to = PathArgument("to", "The path of the copy");
@@ -21,12 +21,6 @@ internal sealed class CopyCommand : CliCommand
     };
     private readonly Option<bool> _skip = new("--skip") { Description = "Leave znodes that exist as they are" };
     private readonly Option<bool> _noCounters = NoCountersOption();
-
-    /// <inheritdoc/>
-    public override string Name => "cp";
-
-    /// <inheritdoc/>
-    public override string Summary => "Copy a znode, with -r a subtree, also to another ensemble";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

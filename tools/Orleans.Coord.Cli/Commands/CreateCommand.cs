@@ -3,7 +3,7 @@ using System.CommandLine;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord create</c>.</summary>
-internal sealed class CreateCommand : CliCommand
+internal sealed class CreateCommand() : CliCommand("create", "Create a znode")
 {
     private readonly Argument<string> _path = PathArgument("path", "The new znode");
     private readonly Argument<string?> _data = new("data")
@@ -35,12 +35,6 @@ internal sealed class CreateCommand : CliCommand
         Description = "An access control entry, SCHEME:ID:PERMISSIONS; can be repeated (default world:anyone:cdrwa)",
         HelpName = "ENTRY",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "create";
-
-    /// <inheritdoc/>
-    public override string Summary => "Create a znode";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -9,7 +9,8 @@ using Microsoft.Extensions.Hosting;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord dashboard</c>.</summary>
-internal sealed class DashboardCommand : CliCommand
+internal sealed class DashboardCommand()
+    : CliCommand("dashboard", "Show the servers, locks, jobs, sessions and the tree in a browser")
 {
     private const int DefaultPort = 8089;
 
@@ -22,12 +23,6 @@ internal sealed class DashboardCommand : CliCommand
 
     private readonly Option<string?> _admin = AdminLink.AddressOption();
     private readonly Option<string?> _token = AdminLink.TokenOption();
-
-    /// <inheritdoc/>
-    public override string Name => "dashboard";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show the servers, locks, jobs, sessions and the tree in a browser";
 
     /// <inheritdoc/>
     public override bool InShell => false;

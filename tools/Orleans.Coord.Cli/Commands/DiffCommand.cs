@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord diff</c>.</summary>
-internal sealed class DiffCommand : CliCommand
+internal sealed class DiffCommand() : CliCommand("diff", "Compare two subtrees, or one subtree in two ensembles")
 {
     private const int PreviewColumns = 36;
 
@@ -19,12 +19,6 @@ internal sealed class DiffCommand : CliCommand
     };
 
     private readonly Option<bool> _acl = new("--acl") { Description = "Compare access control lists too" };
-
-    /// <inheritdoc/>
-    public override string Name => "diff";
-
-    /// <inheritdoc/>
-    public override string Summary => "Compare two subtrees, or one subtree in two ensembles";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -4,18 +4,13 @@ using System.Text.Json.Nodes;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord doctor</c>.</summary>
-internal sealed class DoctorCommand : CliCommand
+internal sealed class DoctorCommand()
+    : CliCommand("doctor", "Check servers, quorum, clocks, versions and certificates, and say what to do")
 {
     private readonly Option<bool> _readOnly = new("--read-only")
     {
         Description = "Create nothing. By default the command creates one ephemeral znode, and deletes it",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "doctor";
-
-    /// <inheritdoc/>
-    public override string Summary => "Check servers, quorum, clocks, versions and certificates, and say what to do";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

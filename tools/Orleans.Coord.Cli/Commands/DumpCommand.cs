@@ -4,7 +4,8 @@ using System.IO.Compression;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord dump</c>.</summary>
-internal sealed class DumpCommand : CliCommand
+internal sealed class DumpCommand()
+    : CliCommand("dump", "Write a subtree as JSON lines, or as a tar file with one file for each znode")
 {
     private readonly Argument<string> _path =
         PathArgument("path", "The subtree (default /)", optional: true);
@@ -19,13 +20,7 @@ internal sealed class DumpCommand : CliCommand
     private readonly Option<bool> _noAcl = new("--no-acl") { Description = "Without access control lists" };
 
     /// <inheritdoc/>
-    public override string Name => "dump";
-
-    /// <inheritdoc/>
     public override IReadOnlyList<string> Aliases => ["export"];
-
-    /// <inheritdoc/>
-    public override string Summary => "Write a subtree as JSON lines, or as a tar file with one file for each znode";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

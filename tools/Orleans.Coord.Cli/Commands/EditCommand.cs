@@ -4,18 +4,11 @@ using System.Diagnostics;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord edit</c>.</summary>
-internal sealed class EditCommand : CliCommand
+internal sealed class EditCommand() : CliCommand("edit", "Edit a znode's data in $VISUAL or $EDITOR")
 {
     private static readonly string[] _variables = ["VISUAL", "EDITOR"];
 
     private readonly Argument<string> _path = PathArgument("path", "The znode");
-
-    /// <inheritdoc/>
-    public override string Name => "edit";
-
-    /// <inheritdoc/>
-    public override string Summary =>
-        "Edit a znode's data in $VISUAL or $EDITOR";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

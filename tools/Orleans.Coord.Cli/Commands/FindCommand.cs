@@ -3,7 +3,7 @@ using System.CommandLine;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord find</c>.</summary>
-internal sealed class FindCommand : CliCommand
+internal sealed class FindCommand() : CliCommand("find", "Find znodes by name, kind or age")
 {
     private readonly Argument<string> _pattern = new("pattern")
     {
@@ -23,12 +23,6 @@ internal sealed class FindCommand : CliCommand
         Description = "Only znodes written within this time: 10m, 2h, 3d",
         HelpName = "TIME",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "find";
-
-    /// <inheritdoc/>
-    public override string Summary => "Find znodes by name, kind or age";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -3,7 +3,7 @@ using System.CommandLine;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord get</c>.</summary>
-internal sealed class GetCommand : CliCommand
+internal sealed class GetCommand() : CliCommand("get", "Print a znode's data: indented JSON, plain text, or a hex dump")
 {
     private readonly Argument<string> _path = PathArgument("path", "The znode");
     private readonly Option<bool> _raw = new("--raw") { Description = "Print the bytes unchanged, without a newline" };
@@ -13,12 +13,6 @@ internal sealed class GetCommand : CliCommand
     {
         Description = "Catch up with the leader first, so that the result includes every earlier write",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "get";
-
-    /// <inheritdoc/>
-    public override string Summary => "Print a znode's data: indented JSON, plain text, or a hex dump";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

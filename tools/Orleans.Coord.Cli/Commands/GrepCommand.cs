@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord grep</c>.</summary>
-internal sealed class GrepCommand : CliCommand
+internal sealed class GrepCommand() : CliCommand("grep", "Find znodes by their data")
 {
     private readonly Argument<string> _pattern = new("pattern") { Description = "A regular expression" };
     private readonly Argument<string> _path = PathArgument("path", "The subtree (default /)", optional: true);
@@ -15,12 +15,6 @@ internal sealed class GrepCommand : CliCommand
     };
     private readonly Option<bool> _fixed = new("--fixed", "-F") { Description = "The pattern is plain text" };
     private readonly Option<bool> _names = new("--names", "-l") { Description = "Print only the paths" };
-
-    /// <inheritdoc/>
-    public override string Name => "grep";
-
-    /// <inheritdoc/>
-    public override string Summary => "Find znodes by their data";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord history</c>.</summary>
-internal sealed class HistoryCommand : CliCommand
+internal sealed class HistoryCommand() : CliCommand("history", "Print past changes in order (Orleans.Coord only)")
 {
     // This znode never changes, so asking for its history only shows how far back the server's history goes.
     private const string Still = "/zookeeper/coord";
@@ -27,12 +27,6 @@ internal sealed class HistoryCommand : CliCommand
         Description = "Show only this many of the newest",
         HelpName = "N",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "history";
-
-    /// <inheritdoc/>
-    public override string Summary => "Print past changes in order (Orleans.Coord only)";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

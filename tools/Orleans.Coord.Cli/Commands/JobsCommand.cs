@@ -6,7 +6,7 @@ using Orleans.Coord.Client.Hosting;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord jobs</c>.</summary>
-internal sealed class JobsCommand : CliCommand
+internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs and their runs; pause, resume or run one")
 {
     private const int TextColumns = 60;
 
@@ -22,12 +22,6 @@ internal sealed class JobsCommand : CliCommand
 
     private readonly Option<string?> _key =
         new("--key") { Description = "The key that is meant, for a job by key", HelpName = "KEY" };
-
-    /// <inheritdoc/>
-    public override string Name => "jobs";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show scheduled jobs and their runs; pause, resume or run one";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -3,7 +3,7 @@ using System.CommandLine;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord ls</c>.</summary>
-internal sealed class ListCommand : CliCommand
+internal sealed class ListCommand() : CliCommand("ls", "List a znode's children")
 {
     private const int ColumnGap = 2;
 
@@ -25,12 +25,6 @@ internal sealed class ListCommand : CliCommand
         HelpName = "NAME",
     };
     private readonly Option<int?> _limit = new("--limit", "-n") { Description = "At most so many", HelpName = "N" };
-
-    /// <inheritdoc/>
-    public override string Name => "ls";
-
-    /// <inheritdoc/>
-    public override string Summary => "List a znode's children";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

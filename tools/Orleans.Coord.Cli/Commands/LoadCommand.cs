@@ -6,7 +6,8 @@ using System.IO.Pipelines;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord load</c>.</summary>
-internal sealed class LoadCommand : CliCommand
+internal sealed class LoadCommand()
+    : CliCommand("load", "Restore a subtree from `coord dump`, or create one from the files in a tar file")
 {
     private readonly Argument<string> _file = new("file")
     {
@@ -28,13 +29,7 @@ internal sealed class LoadCommand : CliCommand
     };
 
     /// <inheritdoc/>
-    public override string Name => "load";
-
-    /// <inheritdoc/>
     public override IReadOnlyList<string> Aliases => ["import"];
-
-    /// <inheritdoc/>
-    public override string Summary => "Restore a subtree from `coord dump`, or create one from the files in a tar file";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

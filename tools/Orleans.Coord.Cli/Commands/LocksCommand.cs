@@ -5,7 +5,8 @@ using System.Text.RegularExpressions;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord locks</c>.</summary>
-internal sealed partial class LocksCommand : CliCommand
+internal sealed partial class LocksCommand()
+    : CliCommand("locks", "Show locks, elections, semaphores, queues and groups; free a stuck one")
 {
     private readonly Argument<string> _path = PathArgument("path", "Where to look (default /)", optional: true);
     private readonly Option<bool> _waited = new("--waited") { Description = "Only those with waiters" };
@@ -20,12 +21,6 @@ internal sealed partial class LocksCommand : CliCommand
     {
         Description = "With --free: also if the holder would not notice, because you know that it has stopped",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "locks";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show locks, elections, semaphores, queues and groups; free a stuck one";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -55,19 +55,13 @@ internal sealed class JoinerOptions
 }
 
 /// <summary><c>coord member add</c>.</summary>
-internal sealed class MemberAddCommand : CliCommand
+internal sealed class MemberAddCommand() : CliCommand("add", "Add a member, which votes once it has caught up")
 {
     private readonly JoinerOptions _joiner = new();
     private readonly Option<bool> _observer = new("--observer")
     {
         Description = "Add an observer, which serves clients and never votes",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "add";
-
-    /// <inheritdoc/>
-    public override string Summary => "Add a member, which votes once it has caught up";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -91,17 +85,12 @@ internal sealed class MemberAddCommand : CliCommand
 }
 
 /// <summary><c>coord member replace</c>.</summary>
-internal sealed class MemberReplaceCommand : CliCommand
+internal sealed class MemberReplaceCommand()
+    : CliCommand("replace", "Remove a member whose data is lost, and add one with a new id, in one change")
 {
     private readonly Argument<int> _old = MemberCommand.IdArgument("old", "The id of the member that is gone");
     private readonly Option<bool> _force = SiloExit.ForceOption();
     private readonly JoinerOptions _joiner = new() { TakesNumbers = true };
-
-    /// <inheritdoc/>
-    public override string Name => "replace";
-
-    /// <inheritdoc/>
-    public override string Summary => "Remove a member whose data is lost, and add one with a new id, in one change";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -5,14 +5,9 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord member</c>.</summary>
-internal sealed class MemberCommand : CliCommand
+internal sealed class MemberCommand()
+    : CliCommand("member", "Show and change the members of a running ensemble, and who leads")
 {
-    /// <inheritdoc/>
-    public override string Name => "member";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show and change the members of a running ensemble, and who leads";
-
     /// <inheritdoc/>
     public override IReadOnlyList<CliCommand> Parts { get; } =
     [
@@ -61,17 +56,12 @@ internal sealed class MemberCommand : CliCommand
 }
 
 /// <summary><c>coord member remove</c>.</summary>
-internal sealed class MemberRemoveCommand : CliCommand
+internal sealed class MemberRemoveCommand()
+    : CliCommand("remove", "Move a member's namespaces away and remove it for good")
 {
     private readonly Argument<int> _id = MemberCommand.IdArgument("id", "The member's id");
     private readonly Option<bool> _force = SiloExit.ForceOption();
     private readonly Option<string?> _wait = GridLink.WaitOption();
-
-    /// <inheritdoc/>
-    public override string Name => "remove";
-
-    /// <inheritdoc/>
-    public override string Summary => "Move a member's namespaces away and remove it for good";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -114,16 +104,10 @@ internal sealed class MemberRemoveCommand : CliCommand
 }
 
 /// <summary><c>coord member promote</c>.</summary>
-internal sealed class MemberPromoteCommand : CliCommand
+internal sealed class MemberPromoteCommand() : CliCommand("promote", "Turn an observer into a voter")
 {
     private readonly Argument<int> _id = MemberCommand.IdArgument("id", "The observer's id");
     private readonly Option<string?> _wait = MemberCommand.WaitOption();
-
-    /// <inheritdoc/>
-    public override string Name => "promote";
-
-    /// <inheritdoc/>
-    public override string Summary => "Turn an observer into a voter";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -149,7 +133,8 @@ internal sealed class MemberPromoteCommand : CliCommand
 }
 
 /// <summary><c>coord member digest</c>.</summary>
-internal sealed class MemberDigestCommand : CliCommand
+internal sealed class MemberDigestCommand()
+    : CliCommand("digest", "Print the value of the setting Coord:SuperDigest for a super user")
 {
     private readonly Argument<string> _credentials = new("user:password") { Description = "For instance super:secret" };
 
@@ -158,12 +143,6 @@ internal sealed class MemberDigestCommand : CliCommand
         Description = "The hash, as in the setting Coord:DigestAlgorithm",
         DefaultValueFactory = static _ => "SHA1",
     }.AcceptOnlyFromAmong("SHA1", "SHA-256", "SHA-384", "SHA-512", "SHA3-256", "SHA3-384", "SHA3-512");
-
-    /// <inheritdoc/>
-    public override string Name => "digest";
-
-    /// <inheritdoc/>
-    public override string Summary => "Print the value of the setting Coord:SuperDigest for a super user";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -6,14 +6,8 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord member list</c>.</summary>
-internal sealed class MemberListCommand : CliCommand
+internal sealed class MemberListCommand() : CliCommand("list", "Show the configured members and their state")
 {
-    /// <inheritdoc/>
-    public override string Name => "list";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show the configured members and their state";
-
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
         [("coord member list --servers a:2181,b:2181,c:2181", "works without a quorum")];

@@ -5,17 +5,12 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord member transfer</c>.</summary>
-internal sealed class MemberTransferCommand : CliCommand
+internal sealed class MemberTransferCommand()
+    : CliCommand("transfer", "Make another member the leader; writes pause for a moment, and none is lost")
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);
 
     private readonly Argument<int> _id = MemberCommand.IdArgument("id", "The id of the new leader");
-
-    /// <inheritdoc/>
-    public override string Name => "transfer";
-
-    /// <inheritdoc/>
-    public override string Summary => "Make another member the leader; writes pause for a moment, and none is lost";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

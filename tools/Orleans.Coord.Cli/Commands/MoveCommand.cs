@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord mv</c>: one transaction, so that nobody ever sees a half-moved subtree.</summary>
-internal sealed class MoveCommand : CliCommand
+internal sealed class MoveCommand() : CliCommand("mv", "Move a znode or a subtree in one transaction")
 {
     // Servers refuse requests above 1 MiB. Each znode needs some room for its paths, list and versions besides its
     // data.
@@ -13,12 +13,6 @@ internal sealed class MoveCommand : CliCommand
 
     private readonly Argument<string> _from = PathArgument("from", "What to move");
     private readonly Argument<string> _to = PathArgument("to", "Its new path");
-
-    /// <inheritdoc/>
-    public override string Name => "mv";
-
-    /// <inheritdoc/>
-    public override string Summary => "Move a znode or a subtree in one transaction";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

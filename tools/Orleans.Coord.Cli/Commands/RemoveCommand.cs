@@ -4,7 +4,7 @@ using System.Text.Json.Nodes;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord rm</c>.</summary>
-internal sealed class RemoveCommand : CliCommand
+internal sealed class RemoveCommand() : CliCommand("rm", "Delete a znode, with -r also everything below it")
 {
     private const int Batch = 256;
 
@@ -20,12 +20,6 @@ internal sealed class RemoveCommand : CliCommand
         Description = "Delete only if this is still its version",
         HelpName = "N",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "rm";
-
-    /// <inheritdoc/>
-    public override string Summary => "Delete a znode, with -r also everything below it";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -4,7 +4,8 @@ using System.Text.Json.Nodes;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord sessions</c>.</summary>
-internal sealed class SessionsCommand : CliCommand
+internal sealed class SessionsCommand()
+    : CliCommand("sessions", "Show the sessions with their clients, ephemeral znodes and watches; end one")
 {
     private readonly Argument<string?> _session = new("session")
     {
@@ -21,12 +22,6 @@ internal sealed class SessionsCommand : CliCommand
     private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask" };
     private readonly Option<string?> _admin = AdminLink.AddressOption();
     private readonly Option<string?> _token = AdminLink.TokenOption();
-
-    /// <inheritdoc/>
-    public override string Name => "sessions";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show the sessions with their clients, ephemeral znodes and watches; end one";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -3,7 +3,7 @@ using System.CommandLine;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord set</c>.</summary>
-internal sealed class SetCommand : CliCommand
+internal sealed class SetCommand() : CliCommand("set", "Write a znode's data")
 {
     private readonly Argument<string> _path = PathArgument("path", "The znode");
     private readonly Argument<string> _data = new("data")
@@ -15,12 +15,6 @@ internal sealed class SetCommand : CliCommand
         Description = "Write only if this is still its version",
         HelpName = "N",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "set";
-
-    /// <inheritdoc/>
-    public override string Summary => "Write a znode's data";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

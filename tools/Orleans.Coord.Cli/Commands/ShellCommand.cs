@@ -1,14 +1,8 @@
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord shell</c>.</summary>
-internal sealed class ShellCommand : CliCommand
+internal sealed class ShellCommand() : CliCommand("shell", "Run commands in one session, with completion and history")
 {
-    /// <inheritdoc/>
-    public override string Name => "shell";
-
-    /// <inheritdoc/>
-    public override string Summary => "Run commands in one session, with completion and history";
-
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
     [

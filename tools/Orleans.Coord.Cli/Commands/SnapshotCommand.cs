@@ -5,21 +5,17 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord snapshot</c>.</summary>
-internal sealed class SnapshotCommand : CliCommand
+internal sealed class SnapshotCommand()
+    : CliCommand("snapshot", "Save a silo's state to a file, inspect it, and restore it")
 {
-    /// <inheritdoc/>
-    public override string Name => "snapshot";
-
-    /// <inheritdoc/>
-    public override string Summary => "Save a silo's state to a file, inspect it, and restore it";
-
     /// <inheritdoc/>
     public override IReadOnlyList<CliCommand> Parts { get; } =
         [new SnapshotSaveCommand(), new SnapshotRestoreCommand(), new SnapshotInspectCommand()];
 }
 
 /// <summary><c>coord snapshot save</c>.</summary>
-internal sealed class SnapshotSaveCommand : CliCommand
+internal sealed class SnapshotSaveCommand()
+    : CliCommand("save", "Save the whole state at one zxid, while the ensemble serves")
 {
     private readonly Argument<string> _file = new("file")
     {
@@ -27,12 +23,6 @@ internal sealed class SnapshotSaveCommand : CliCommand
     };
     private readonly Option<string?> _admin = AdminLink.AddressOption();
     private readonly Option<string?> _token = AdminLink.TokenOption();
-
-    /// <inheritdoc/>
-    public override string Name => "save";
-
-    /// <inheritdoc/>
-    public override string Summary => "Save the whole state at one zxid, while the ensemble serves";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -93,15 +83,9 @@ internal sealed class SnapshotSaveCommand : CliCommand
 }
 
 /// <summary><c>coord snapshot restore</c>.</summary>
-internal sealed class SnapshotRestoreCommand : CliCommand
+internal sealed class SnapshotRestoreCommand() : CliCommand("restore", "Restore a saved state on all members")
 {
     private readonly Argument<string> _file = new("file") { Description = "The snapshot file" };
-
-    /// <inheritdoc/>
-    public override string Name => "restore";
-
-    /// <inheritdoc/>
-    public override string Summary => "Restore a saved state on all members";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -8,7 +8,7 @@ using Orleans.Coord.Wal;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord snapshot inspect</c>.</summary>
-internal sealed class SnapshotInspectCommand : CliCommand
+internal sealed class SnapshotInspectCommand() : CliCommand("inspect", "Check a snapshot file, and show its contents")
 {
     private const int UsualCount = 10;
     private const int UsualDepth = 2;
@@ -27,12 +27,6 @@ internal sealed class SnapshotInspectCommand : CliCommand
     {
         Description = $"Subtrees down to this depth (default {UsualDepth})", HelpName = "N",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "inspect";
-
-    /// <inheritdoc/>
-    public override string Summary => "Check a snapshot file, and show its contents";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -3,15 +3,9 @@ using System.CommandLine;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord stat</c>.</summary>
-internal sealed class StatCommand : CliCommand
+internal sealed class StatCommand() : CliCommand("stat", "Show a znode's metadata")
 {
     private readonly Argument<string> _path = PathArgument("path", "The znode");
-
-    /// <inheritdoc/>
-    public override string Name => "stat";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show a znode's metadata";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -1,14 +1,8 @@
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord status</c>.</summary>
-internal sealed class StatusCommand : CliCommand
+internal sealed class StatusCommand() : CliCommand("status", "Show the state of all servers on one screen")
 {
-    /// <inheritdoc/>
-    public override string Name => "status";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show the state of all servers on one screen";
-
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
     [

@@ -8,7 +8,8 @@ using System.Text.RegularExpressions;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord support</c>.</summary>
-internal sealed partial class SupportCommand : CliCommand
+internal sealed partial class SupportCommand()
+    : CliCommand("support", "Collect what a bug report needs in one archive, without secrets or data")
 {
     private static readonly string[] _words = ["srvr", "mntr", "conf", "cons", "dirs", "wchs", "isro", "ruok", "envi"];
 
@@ -27,12 +28,6 @@ internal sealed partial class SupportCommand : CliCommand
     {
         Description = "Log files to include; can be repeated", HelpName = "FILE",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "support";
-
-    /// <inheritdoc/>
-    public override string Summary => "Collect what a bug report needs in one archive, without secrets or data";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -4,7 +4,7 @@ using Spectre.Console;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord top</c>.</summary>
-internal sealed class TopCommand : CliCommand
+internal sealed class TopCommand() : CliCommand("top", "Show the servers live, with requests per second; q ends it")
 {
     private static readonly TimeSpan _keyInterval = TimeSpan.FromMilliseconds(50);
 
@@ -15,12 +15,6 @@ internal sealed class TopCommand : CliCommand
     };
 
     private readonly Option<int> _count = new("--count", "-n") { Description = "Number of updates", HelpName = "N" };
-
-    /// <inheritdoc/>
-    public override string Name => "top";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show the servers live, with requests per second; q ends it";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

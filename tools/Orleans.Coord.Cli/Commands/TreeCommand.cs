@@ -3,7 +3,7 @@ using System.CommandLine;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord tree</c>.</summary>
-internal sealed class TreeCommand : CliCommand
+internal sealed class TreeCommand() : CliCommand("tree", "Draw a subtree")
 {
     private const int PreviewColumns = 40;
 
@@ -15,12 +15,6 @@ internal sealed class TreeCommand : CliCommand
     };
 
     private readonly Option<bool> _data = new("--data") { Description = "Show the beginning of each znode's data" };
-
-    /// <inheritdoc/>
-    public override string Name => "tree";
-
-    /// <inheritdoc/>
-    public override string Summary => "Draw a subtree";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

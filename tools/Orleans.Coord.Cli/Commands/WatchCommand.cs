@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord watch</c>.</summary>
-internal sealed class WatchCommand : CliCommand
+internal sealed class WatchCommand() : CliCommand("watch", "Print changes as they happen, with what changed")
 {
     private readonly Argument<string> _path =
         PathArgument("path", "The root of what to watch (default /)", optional: true);
@@ -18,12 +18,6 @@ internal sealed class WatchCommand : CliCommand
         Description = "Stop after this many changes",
         HelpName = "N",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "watch";
-
-    /// <inheritdoc/>
-    public override string Summary => "Print changes as they happen, with what changed";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

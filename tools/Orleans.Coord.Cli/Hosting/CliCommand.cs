@@ -3,16 +3,16 @@ using System.CommandLine;
 namespace Orleans.Coord.Cli;
 
 /// <summary>One command of the program.</summary>
-internal abstract class CliCommand
+internal abstract class CliCommand(string name, string summary)
 {
     /// <summary>The word that the user types.</summary>
-    public abstract string Name { get; }
+    public string Name => name;
 
     /// <summary>Other words for it.</summary>
     public virtual IReadOnlyList<string> Aliases => [];
 
     /// <summary>What it does, in one line.</summary>
-    public abstract string Summary { get; }
+    public string Summary => summary;
 
     /// <summary>Examples with an explanation each, for the end of its help.</summary>
     public virtual IReadOnlyList<(string Line, string Meaning)> Examples => [];

@@ -5,14 +5,9 @@ using Orleans.Coord.Replication.Grid;
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord namespace</c>.</summary>
-internal sealed class NamespaceCommand : CliCommand
+internal sealed class NamespaceCommand()
+    : CliCommand("namespace", "Make and move namespaces: further trees, each with a consensus group of its own")
 {
-    /// <inheritdoc/>
-    public override string Name => "namespace";
-
-    /// <inheritdoc/>
-    public override string Summary => "Make and move namespaces: further trees, each with a consensus group of its own";
-
     /// <inheritdoc/>
     public override IReadOnlyList<CliCommand> Parts { get; } =
     [
@@ -45,7 +40,7 @@ internal sealed class NamespaceCommand : CliCommand
 }
 
 /// <summary><c>coord namespace create</c>.</summary>
-internal sealed class NamespaceCreateCommand : CliCommand
+internal sealed class NamespaceCreateCommand() : CliCommand("create", "Make a namespace, and wait until it serves")
 {
     private readonly Argument<string> _name = new("name") { Description = "Of the characters a-z, 0-9, - and _" };
     private readonly Option<string?> _wait = GridLink.WaitOption();
@@ -76,12 +71,6 @@ internal sealed class NamespaceCreateCommand : CliCommand
     {
         Description = "Make a pool of so many namespaces, to spread locks; the number can never change", HelpName = "N",
     };
-
-    /// <inheritdoc/>
-    public override string Name => "create";
-
-    /// <inheritdoc/>
-    public override string Summary => "Make a namespace, and wait until it serves";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -139,14 +128,8 @@ internal sealed class NamespaceCreateCommand : CliCommand
 }
 
 /// <summary><c>coord namespace list</c>.</summary>
-internal sealed class NamespaceListCommand : CliCommand
+internal sealed class NamespaceListCommand() : CliCommand("list", "Show all namespaces, and what each silo carries")
 {
-    /// <inheritdoc/>
-    public override string Name => "list";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show all namespaces, and what each silo carries";
-
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
         [("coord namespace list", "+4 is a member that joins on silo 4, -2 one that leaves silo 2")];
@@ -161,15 +144,9 @@ internal sealed class NamespaceListCommand : CliCommand
 }
 
 /// <summary><c>coord namespace show</c>.</summary>
-internal sealed class NamespaceShowCommand : CliCommand
+internal sealed class NamespaceShowCommand() : CliCommand("show", "Show the ports and the members of a namespace")
 {
     private readonly Argument<string> _name = NamespaceCommand.NameArgument();
-
-    /// <inheritdoc/>
-    public override string Name => "show";
-
-    /// <inheritdoc/>
-    public override string Summary => "Show the ports and the members of a namespace";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -188,7 +165,8 @@ internal sealed class NamespaceShowCommand : CliCommand
 }
 
 /// <summary><c>coord namespace move</c>.</summary>
-internal sealed class NamespaceMoveCommand : CliCommand
+internal sealed class NamespaceMoveCommand()
+    : CliCommand("move", "Move one member to another silo; clients keep their sessions")
 {
     private readonly Argument<string> _name = new("name") { Description = "The namespace" };
     private readonly Argument<int> _from = new("from") { Description = "The silo that has the member" };
@@ -197,12 +175,6 @@ internal sealed class NamespaceMoveCommand : CliCommand
     {
         Description = "The silo that gets it (default the best one)", Arity = ArgumentArity.ZeroOrOne,
     };
-
-    /// <inheritdoc/>
-    public override string Name => "move";
-
-    /// <inheritdoc/>
-    public override string Summary => "Move one member to another silo; clients keep their sessions";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -228,15 +200,10 @@ internal sealed class NamespaceMoveCommand : CliCommand
 }
 
 /// <summary><c>coord namespace rebalance</c>.</summary>
-internal sealed class NamespaceRebalanceCommand : CliCommand
+internal sealed class NamespaceRebalanceCommand()
+    : CliCommand("rebalance", "Move members, one at a time, until all silos have about as many")
 {
     private readonly Option<string?> _wait = GridLink.WaitOption();
-
-    /// <inheritdoc/>
-    public override string Name => "rebalance";
-
-    /// <inheritdoc/>
-    public override string Summary => "Move members, one at a time, until all silos have about as many";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -258,16 +225,11 @@ internal sealed class NamespaceRebalanceCommand : CliCommand
 }
 
 /// <summary><c>coord namespace rate</c>.</summary>
-internal sealed class NamespaceRateCommand : CliCommand
+internal sealed class NamespaceRateCommand()
+    : CliCommand("rate", "Limit a namespace's requests in a second; further ones wait")
 {
     private readonly Argument<string> _name = NamespaceCommand.NameArgument();
     private readonly Argument<int> _rate = new("requests") { Description = "For each member; 0 means no limit" };
-
-    /// <inheritdoc/>
-    public override string Name => "rate";
-
-    /// <inheritdoc/>
-    public override string Summary => "Limit a namespace's requests in a second; further ones wait";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -288,7 +250,8 @@ internal sealed class NamespaceRateCommand : CliCommand
 }
 
 /// <summary><c>coord namespace port</c>.</summary>
-internal sealed class NamespacePortCommand : CliCommand
+internal sealed class NamespacePortCommand()
+    : CliCommand("port", "Give a namespace that has none a port, for ZooKeeper clients; it never changes")
 {
     private readonly Argument<string> _name = NamespaceCommand.NameArgument();
     private readonly Option<string?> _wait = GridLink.WaitOption();
@@ -297,12 +260,6 @@ internal sealed class NamespacePortCommand : CliCommand
     {
         Description = "On every silo (default a new one from 2200 on)", Arity = ArgumentArity.ZeroOrOne,
     };
-
-    /// <inheritdoc/>
-    public override string Name => "port";
-
-    /// <inheritdoc/>
-    public override string Summary => "Give a namespace that has none a port, for ZooKeeper clients; it never changes";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -318,16 +275,11 @@ internal sealed class NamespacePortCommand : CliCommand
 }
 
 /// <summary><c>coord namespace delete</c>.</summary>
-internal sealed class NamespaceDeleteCommand : CliCommand
+internal sealed class NamespaceDeleteCommand()
+    : CliCommand("delete", "Delete a namespace or a pool, with all its znodes; asks first")
 {
     private readonly Argument<string> _name = NamespaceCommand.NameArgument();
     private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask" };
-
-    /// <inheritdoc/>
-    public override string Name => "delete";
-
-    /// <inheritdoc/>
-    public override string Summary => "Delete a namespace or a pool, with all its znodes; asks first";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -359,17 +311,12 @@ internal sealed class NamespaceDeleteCommand : CliCommand
 }
 
 /// <summary><c>coord drain</c>.</summary>
-internal sealed class DrainCommand : CliCommand
+internal sealed class DrainCommand()
+    : CliCommand("drain", "Move all members of namespaces off a silo, and keep new ones away")
 {
     private readonly Argument<int> _silo = new("silo") { Description = "The silo's id" };
     private readonly Option<bool> _undo = new("--undo") { Description = "Let the silo have members again" };
     private readonly Option<string?> _wait = GridLink.WaitOption();
-
-    /// <inheritdoc/>
-    public override string Name => "drain";
-
-    /// <inheritdoc/>
-    public override string Summary => "Move all members of namespaces off a silo, and keep new ones away";
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

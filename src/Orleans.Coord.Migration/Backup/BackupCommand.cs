@@ -70,7 +70,7 @@ internal static class BackupCommand
             "restore", "Create the data of a new ensemble, or restore a namespace, as it was at any point in time")
         {
             Line, ToTime, ToZxid, BeforeZxid, NewData.Data, NewData.Voters, Check, FromNamespace,
-            NamespaceRestore.ForceNewGroup, NamespaceRestore.Yes, GlobalOptions.Auth,
+            NamespaceRestore.ForceNewGroup, SharedOptions.Yes, GlobalOptions.Auth,
         };
         IntoNamespace.AddOptions(restore);
         restore.SetAction((parsed, cancelled) => GuardAsync(parsed, RestoreAsync, cancelled));

@@ -15,12 +15,6 @@ internal static class ExportCommand
         Description = "The data directory of a stopped silo",
     };
 
-    private static readonly Option<string?> FromSnapshot = new("--from-snapshot")
-    {
-        HelpName = "FILE",
-        Description = "A snapshot that a silo took (GET /commands/snapshot, or a file of its data directory)",
-    };
-
     private static readonly Option<string?> ToData = new("--to-data")
     {
         HelpName = "FOLDER",
@@ -63,7 +57,7 @@ internal static class ExportCommand
         var command = new System.CommandLine.Command(
             "export", "Write a snapshot for ZooKeeper, or copy znodes to a running ZooKeeper")
         {
-            FromData, FromSnapshot, ToData, From, To, Subtree, Overwrite, Auth, NamespaceOption.Option,
+            FromData, ImportCommand.FromSnapshot, ToData, From, To, Subtree, Overwrite, Auth, NamespaceOption.Option,
             GlobalOptions.Tls,
         };
         command.SetAction(parsed => Refusals.Guard(() => Run(parsed)));
@@ -81,7 +75,7 @@ internal static class ExportCommand
         string? toData = parsed.GetValue(ToData);
         string? to = parsed.GetValue(To);
         string? name = parsed.GetValue(NamespaceOption.Option);
-        return (parsed.GetValue(FromData), parsed.GetValue(FromSnapshot), parsed.GetValue(From)) switch
+        return (parsed.GetValue(FromData), parsed.GetValue(ImportCommand.FromSnapshot), parsed.GetValue(From)) switch
         {
             ({ } folder, null, null) when toData is not null && to is null =>
                 Write(SavedState.OfDirectory(name is null ? folder : MemberFolder.Find(folder, name)), toData),

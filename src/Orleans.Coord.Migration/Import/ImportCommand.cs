@@ -26,7 +26,8 @@ internal static class ImportCommand
         Description = "The folder with its transaction logs, if they are not in the data directory (dataLogDir)",
     };
 
-    private static readonly Option<string?> FromSnapshot = new("--from-snapshot")
+    /// <summary>A silo's snapshot as the source, which an export can have too.</summary>
+    public static readonly Option<string?> FromSnapshot = new("--from-snapshot")
     {
         HelpName = "FILE",
         Description = "A snapshot that a silo took (GET /commands/snapshot, or a file of its data directory)",
@@ -77,7 +78,7 @@ internal static class ImportCommand
                 + "from a silo's snapshot")
         {
             From, FromData, FromLogs, FromSnapshot, Follow, Check, Auth, NewData.Data, NewData.Voters, LeastZxid,
-            IgnoreDigest, ToAuth, NamespaceRestore.Yes,
+            IgnoreDigest, ToAuth, SharedOptions.Yes,
         };
         IntoNamespace.AddOptions(command);
         command.SetAction(parsed => Refusals.Guard(() => Run(parsed)));

@@ -18,7 +18,7 @@ internal sealed class AdminLink : IDisposable
         (_http, _address, _prefix) = (http, address, prefix);
 
     /// <summary>The option with the server's address.</summary>
-    public static Option<string?> AddressOption() => new("--admin")
+    public static readonly Option<string?> Address = new("--admin")
     {
         Description = "The silo's admin server, HOST:PORT, or https://HOST:PORT with TLS (Coord:AdminPort; or "
             + "COORD_ADMIN)",
@@ -26,7 +26,7 @@ internal sealed class AdminLink : IDisposable
     };
 
     /// <summary>The option with the file of the admin token.</summary>
-    public static Option<string?> TokenOption() => new("--token-file")
+    public static readonly Option<string?> TokenFile = new("--token-file")
     {
         Description = "The file of the silo's admin token (Coord:AdminTokenFile; or COORD_ADMIN_TOKEN_FILE). Without "
             + "it, --auth is used",
@@ -35,19 +35,19 @@ internal sealed class AdminLink : IDisposable
 
     /// <summary>Opens a connection if the caller names a server; otherwise returns null.</summary>
     /// <exception cref="CliException">The token cannot be read.</exception>
-    public static AdminLink? OpenIfNamed(
-        CommandContext context, Option<string?> address, Option<string?> tokenFile) =>
-        (context.Get(address) ?? context.Variable("COORD_ADMIN")) is null ? null : Open(context, address, tokenFile);
+    public static AdminLink? OpenIfNamed(CommandContext context) =>
+        (context.Get(Address) ?? context.Variable("COORD_ADMIN")) is { } where
+            ? new(ClientFor(where, context.Link.Settings, TokenFileOf(context)), where, PrefixOf(context))
+            : null;
 
     /// <summary>Opens a connection.</summary>
     /// <exception cref="CliException">No address is given, or the token cannot be read.</exception>
-    public static AdminLink Open(CommandContext context, Option<string?> address, Option<string?> tokenFile)
-    {
-        string where = context.Get(address) ?? context.Variable("COORD_ADMIN") ?? throw CliException.Usage(
-            "--admin HOST:PORT is missing: the silo's admin server, which Coord:AdminPort opens.");
-        string? file = context.Get(tokenFile) ?? context.Variable("COORD_ADMIN_TOKEN_FILE");
-        return new AdminLink(ClientFor(where, context.Link.Settings, file), where, PrefixOf(context));
-    }
+    public static AdminLink Open(CommandContext context) => OpenIfNamed(context) ?? throw CliException.Usage(
+        "--admin HOST:PORT is missing: the silo's admin server, which Coord:AdminPort opens.");
+
+    /// <summary>The file of the admin token; null if the caller names none.</summary>
+    public static string? TokenFileOf(CommandContext context) =>
+        context.Get(TokenFile) ?? context.Variable("COORD_ADMIN_TOKEN_FILE");
 
     /// <summary>What comes before each route: nothing, or the path of the silo's member of a namespace.</summary>
     public static string PrefixOf(CommandContext context) =>

@@ -21,9 +21,6 @@ internal sealed class DashboardCommand()
         DefaultValueFactory = static _ => DefaultPort,
     };
 
-    private readonly Option<string?> _admin = AdminLink.AddressOption();
-    private readonly Option<string?> _token = AdminLink.TokenOption();
-
     /// <inheritdoc/>
     public override bool InShell => false;
 
@@ -37,12 +34,12 @@ internal sealed class DashboardCommand()
     ];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_port, _admin, _token];
+    public override IReadOnlyList<Symbol> Parameters => [_port, AdminLink.Address, AdminLink.TokenFile];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
-        using AdminLink? admin = AdminLink.OpenIfNamed(context, _admin, _token);
+        using AdminLink? admin = AdminLink.OpenIfNamed(context);
         ConnectionSettings settings = context.Link.Settings;
         await using Link? cluster = settings is { Namespace: null, Root: "" } ? null : new Link(settings.OfCluster());
         var dashboard = new EnsembleDashboard(context, admin, cluster ?? context.Link);

@@ -12,10 +12,6 @@ internal sealed class FindCommand() : CliCommand("find", "Find znodes by name, k
     };
 
     private readonly Argument<string> _path = PathArgument("path", "The subtree (default /)", optional: true);
-    private readonly Option<bool> _ignoreCase = new("--ignore-case", "-i")
-    {
-        Description = "Ignore case",
-    };
     private readonly Option<string?> _kind = new Option<string?>("--kind") { Description = "Only this kind of znode" }
         .AcceptOnlyFromAmong("persistent", "ephemeral");
     private readonly Option<string?> _newer = new("--newer")
@@ -34,12 +30,12 @@ internal sealed class FindCommand() : CliCommand("find", "Find znodes by name, k
     ];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_pattern, _path, _ignoreCase, _kind, _newer];
+    public override IReadOnlyList<Symbol> Parameters => [_pattern, _path, SharedOptions.IgnoreCase, _kind, _newer];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
-        var glob = new Glob(context.Get(_pattern)!, context.Get(_ignoreCase));
+        var glob = new Glob(context.Get(_pattern)!, context.Get(SharedOptions.IgnoreCase));
         string? kind = context.Get(_kind);
         long after = context.Get(_newer) is { } newer
             ? (DateTimeOffset.UtcNow - GlobalOptions.ParseTime(newer, "--newer")).ToUnixTimeMilliseconds()

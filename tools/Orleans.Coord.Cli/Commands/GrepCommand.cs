@@ -9,10 +9,6 @@ internal sealed class GrepCommand() : CliCommand("grep", "Find znodes by their d
 {
     private readonly Argument<string> _pattern = new("pattern") { Description = "A regular expression" };
     private readonly Argument<string> _path = PathArgument("path", "The subtree (default /)", optional: true);
-    private readonly Option<bool> _ignoreCase = new("--ignore-case", "-i")
-    {
-        Description = "Ignore case",
-    };
     private readonly Option<bool> _fixed = new("--fixed", "-F") { Description = "The pattern is plain text" };
     private readonly Option<bool> _names = new("--names", "-l") { Description = "Print only the paths" };
 
@@ -24,7 +20,7 @@ internal sealed class GrepCommand() : CliCommand("grep", "Find znodes by their d
     ];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_pattern, _path, _ignoreCase, _fixed, _names];
+    public override IReadOnlyList<Symbol> Parameters => [_pattern, _path, SharedOptions.IgnoreCase, _fixed, _names];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -52,7 +48,7 @@ internal sealed class GrepCommand() : CliCommand("grep", "Find znodes by their d
     {
         string pattern = context.Get(_pattern)!;
         RegexOptions options = RegexOptions.CultureInvariant | RegexOptions.NonBacktracking
-            | (context.Get(_ignoreCase) ? RegexOptions.IgnoreCase : RegexOptions.None);
+            | (context.Get(SharedOptions.IgnoreCase) ? RegexOptions.IgnoreCase : RegexOptions.None);
         try
         {
             return new Regex(context.Get(_fixed) ? Regex.Escape(pattern) : pattern, options);

@@ -17,10 +17,6 @@ internal sealed class HistoryCommand() : CliCommand("history", "Print past chang
         HelpName = "ZXID",
     };
 
-    private readonly Option<bool> _znode = new("--znode")
-    {
-        Description = "Only the znode and the list of its children",
-    };
     private readonly Option<bool> _follow = new("--follow", "-f") { Description = "Then continue with new changes" };
     private readonly Option<int> _last = new("--last", "-n")
     {
@@ -37,7 +33,7 @@ internal sealed class HistoryCommand() : CliCommand("history", "Print past chang
     ];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_path, _since, _znode, _follow, _last];
+    public override IReadOnlyList<Symbol> Parameters => [_path, _since, SharedOptions.Znode, _follow, _last];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -50,7 +46,7 @@ internal sealed class HistoryCommand() : CliCommand("history", "Print past chang
                 "This server keeps no history. Only Orleans.Coord does. `coord watch` shows changes from now on.");
         }
 
-        WatchScope scope = context.Get(_znode) ? WatchScope.Znode : WatchScope.Subtree;
+        WatchScope scope = context.Get(SharedOptions.Znode) ? WatchScope.Znode : WatchScope.Subtree;
         long? given = context.Get(_since) is { } zxid ? Units.ParseZxid(zxid) : null;
         long since = given ?? await FindOldestAsync(context, client);
         bool mayStartLater = given is null;

@@ -16,10 +16,8 @@ internal sealed class JoinerOptions
         Description = "Its address for clients: PORT or HOST:PORT", HelpName = "HOST:PORT",
     };
 
-    private readonly Option<string?> _wait = MemberCommand.WaitOption();
-
     /// <summary>The argument and its options.</summary>
-    public IReadOnlyList<Symbol> Parameters => [_member, _clients, _wait];
+    public IReadOnlyList<Symbol> Parameters => [_member, _clients, MemberCommand.Wait];
 
     /// <summary>The new member.</summary>
     /// <exception cref="CliException">The arguments cannot be read, or the id is in use.</exception>
@@ -44,8 +42,8 @@ internal sealed class JoinerOptions
     public bool TakesNumbers { get; init; }
 
     /// <summary>Waits until it serves.</summary>
-    public Task<int> AwaitAsync(CommandContext context, EnsembleMember joiner) =>
-        MemberCommand.AwaitAsync(context, joiner with { Id = Tenures.IdOf(joiner.Id).Value }, context.Get(_wait));
+    public static Task<int> AwaitAsync(CommandContext context, EnsembleMember joiner) =>
+        MemberCommand.AwaitAsync(context, joiner with { Id = Tenures.IdOf(joiner.Id).Value });
 
     private EnsembleMember? Parse(string text) =>
         TakesNumbers && text.Split('=', 2) is [var first, var rest] && int.TryParse(first, out int number)
@@ -80,7 +78,7 @@ internal sealed class MemberAddCommand() : CliCommand("add", "Add a member, whic
         await MembershipChange.MakeAsync(context, before, joiner, null);
         string kind = joiner.IsObserver ? "observer" : "participant";
         context.Note($"member {joiner.Id} is in the configuration as {kind}; waiting until it serves");
-        return await _joiner.AwaitAsync(context, joiner);
+        return await JoinerOptions.AwaitAsync(context, joiner);
     }
 }
 
@@ -88,8 +86,7 @@ internal sealed class MemberAddCommand() : CliCommand("add", "Add a member, whic
 internal sealed class MemberReplaceCommand()
     : CliCommand("replace", "Remove a member whose data is lost, and add one with a new id, in one change")
 {
-    private readonly Argument<int> _old = MemberCommand.IdArgument("old", "The id of the member that is gone");
-    private readonly Option<bool> _force = SiloExit.ForceOption();
+    private readonly Argument<int> _old = new("old") { Description = "The id of the member that is gone" };
     private readonly JoinerOptions _joiner = new() { TakesNumbers = true };
 
     /// <inheritdoc/>
@@ -100,7 +97,7 @@ internal sealed class MemberReplaceCommand()
     ];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_old, _force, .. _joiner.Parameters];
+    public override IReadOnlyList<Symbol> Parameters => [_old, SiloExit.Force, .. _joiner.Parameters];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -113,13 +110,13 @@ internal sealed class MemberReplaceCommand()
             throw CliException.Usage($"Member {gone.Id} cannot replace itself. The new member needs a new id.");
         }
 
-        await SiloExit.PrepareAsync(context, context.Get(_old), context.Get(_force), wait: null);
+        await SiloExit.PrepareAsync(context, context.Get(_old));
         // This is one change, so the lost member and the new one never both count as voters.
         await MembershipChange.MakeAsync(context, before, joiner, gone);
         context.Note(
             $"member {joiner.Id} is in the configuration; waiting until it serves. If member {gone.Id} still runs, "
             + "keep it running until then: the group may need its vote");
-        int code = await _joiner.AwaitAsync(context, joiner);
+        int code = await JoinerOptions.AwaitAsync(context, joiner);
         context.Note($"member {gone.Id} is removed, and its data are refused from now on");
         return code;
     }

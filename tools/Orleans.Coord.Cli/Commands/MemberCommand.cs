@@ -16,17 +16,13 @@ internal sealed class MemberCommand()
     ];
 
     /// <summary>The option that says how long to wait for a member.</summary>
-    internal static Option<string?> WaitOption() => new("--wait")
+    internal static readonly Option<string?> Wait = new("--wait")
     {
         Description = "How long to wait until the member serves (default 60s)", HelpName = "TIME",
     };
 
-    /// <summary>An argument with a member's id.</summary>
-    internal static Argument<int> IdArgument(string name, string description) =>
-        new(name) { Description = description };
-
     /// <summary>Waits until a member serves, and prints its role.</summary>
-    internal static async Task<int> AwaitAsync(CommandContext context, EnsembleMember member, string? wait)
+    internal static async Task<int> AwaitAsync(CommandContext context, EnsembleMember member)
     {
         if (member.Clients.Length == 0)
         {
@@ -34,8 +30,8 @@ internal sealed class MemberCommand()
             return ExitCode.Ok;
         }
 
-        MemberState state = await Ensemble.AwaitAsync(
-            context, member, GlobalOptions.ParseTime(wait ?? "60s", "--wait"), static state => state.Serves);
+        TimeSpan wait = GlobalOptions.ParseTime(context.Get(Wait) ?? "60s", "--wait");
+        MemberState state = await Ensemble.AwaitAsync(context, member, wait, static state => state.Serves);
         Tell(context, state, $"member {member.Id} serves as {state.State}");
         return state.Serves ? ExitCode.Ok : throw new CliException(
             $"Member {member.Id} is still {state.State}. {state.Advice} Until then, the old voters decide.");
@@ -59,23 +55,21 @@ internal sealed class MemberCommand()
 internal sealed class MemberRemoveCommand()
     : CliCommand("remove", "Move a member's namespaces away and remove it for good")
 {
-    private readonly Argument<int> _id = MemberCommand.IdArgument("id", "The member's id");
-    private readonly Option<bool> _force = SiloExit.ForceOption();
-    private readonly Option<string?> _wait = GridLink.WaitOption();
+    private readonly Argument<int> _id = new("id") { Description = "The member's id" };
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
         [("coord member remove 3 --key ensemble.key", "then stop that silo")];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_id, _force, _wait];
+    public override IReadOnlyList<Symbol> Parameters => [_id, SiloExit.Force, GridLink.Wait];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
         EnsembleConfig before = await Ensemble.ReadAsync(context);
         EnsembleMember member = Ensemble.Find(before, context.Get(_id));
-        await SiloExit.PrepareAsync(context, context.Get(_id), context.Get(_force), context.Get(_wait));
+        await SiloExit.PrepareAsync(context, context.Get(_id));
         await MembershipChange.MakeAsync(context, before, null, member);
         if (!member.IsObserver)
         {
@@ -106,15 +100,14 @@ internal sealed class MemberRemoveCommand()
 /// <summary><c>coord member promote</c>.</summary>
 internal sealed class MemberPromoteCommand() : CliCommand("promote", "Turn an observer into a voter")
 {
-    private readonly Argument<int> _id = MemberCommand.IdArgument("id", "The observer's id");
-    private readonly Option<string?> _wait = MemberCommand.WaitOption();
+    private readonly Argument<int> _id = new("id") { Description = "The observer's id" };
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
         [("coord member promote 5 --key ensemble.key", "once it has caught up")];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_id, _wait];
+    public override IReadOnlyList<Symbol> Parameters => [_id, MemberCommand.Wait];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -128,7 +121,7 @@ internal sealed class MemberPromoteCommand() : CliCommand("promote", "Turn an ob
 
         member = member with { IsObserver = false };
         await MembershipChange.MakeAsync(context, before, member, null);
-        return await MemberCommand.AwaitAsync(context, member, context.Get(_wait));
+        return await MemberCommand.AwaitAsync(context, member);
     }
 }
 

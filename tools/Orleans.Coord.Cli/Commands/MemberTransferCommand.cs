@@ -10,7 +10,7 @@ internal sealed class MemberTransferCommand()
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);
 
-    private readonly Argument<int> _id = MemberCommand.IdArgument("id", "The id of the new leader");
+    private readonly Argument<int> _id = new("id") { Description = "The id of the new leader" };
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>

@@ -13,7 +13,6 @@ internal sealed class RemoveCommand() : CliCommand("rm", "Delete a znode, with -
     {
         Description = "Delete everything below it too; asks first",
     };
-    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask" };
     private readonly Option<bool> _wholeTree = new("--whole-tree") { Description = "Let --yes apply to / too" };
     private readonly Option<int?> _version = new("--version")
     {
@@ -30,7 +29,7 @@ internal sealed class RemoveCommand() : CliCommand("rm", "Delete a znode, with -
     ];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_path, _recursive, _yes, _wholeTree, _version];
+    public override IReadOnlyList<Symbol> Parameters => [_path, _recursive, SharedOptions.Yes, _wholeTree, _version];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -42,7 +41,7 @@ internal sealed class RemoveCommand() : CliCommand("rm", "Delete a znode, with -
         }
 
         // In a script, "/$NAME" is the root if the variable is not set.
-        if (path == "/" && context.Get(_recursive) && context.Get(_yes) && !context.Get(_wholeTree))
+        if (path == "/" && context.Get(_recursive) && context.Get(SharedOptions.Yes) && !context.Get(_wholeTree))
         {
             throw CliException.Usage("This would delete the whole tree. If you want that, add --whole-tree.");
         }
@@ -67,7 +66,7 @@ internal sealed class RemoveCommand() : CliCommand("rm", "Delete a znode, with -
             : throw new CliException(Failures.Explain(result.Code, path), Failures.CodeOf(result.Code));
     }
 
-    private async Task<long> DeleteTreeAsync(CommandContext context, string path)
+    private static async Task<long> DeleteTreeAsync(CommandContext context, string path)
     {
         List<TreeNode> doomed;
         try
@@ -114,7 +113,7 @@ internal sealed class RemoveCommand() : CliCommand("rm", "Delete a znode, with -
     }
 
     // A znode has so many children that no reply can hold their names. The client library deletes them in portions.
-    private async Task<long> DeleteUnlistedAsync(CommandContext context, string path)
+    private static async Task<long> DeleteUnlistedAsync(CommandContext context, string path)
     {
         int below = await context.AskAsync((client, limit) => client.CountDescendantsAsync(path, limit));
         Confirm(context, path, below);
@@ -124,16 +123,13 @@ internal sealed class RemoveCommand() : CliCommand("rm", "Delete a znode, with -
             : below + 1;
     }
 
-    private void Confirm(CommandContext context, string path, int below)
+    private static void Confirm(CommandContext context, string path, int below)
     {
-        if (!context.Get(_yes))
-        {
-            string znodes = Units.Count(below, "znode");
-            context.Confirm(path == "/" ? $"Delete the whole tree, {znodes}?"
-                : Stays(context, path) ? $"Delete {znodes} below {path}?"
-                : below == 0 ? $"Delete {path}?"
-                : $"Delete {path} and {znodes} below it?");
-        }
+        string znodes = Units.Count(below, "znode");
+        context.ConfirmUnlessYes(path == "/" ? $"Delete the whole tree, {znodes}?"
+            : Stays(context, path) ? $"Delete {znodes} below {path}?"
+            : below == 0 ? $"Delete {path}?"
+            : $"Delete {path} and {znodes} below it?");
     }
 
     // Nobody can delete the server's own znodes, but clients can create others below them.

@@ -19,10 +19,6 @@ internal sealed class SessionsCommand()
             + "super user, or --admin",
     };
 
-    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask" };
-    private readonly Option<string?> _admin = AdminLink.AddressOption();
-    private readonly Option<string?> _token = AdminLink.TokenOption();
-
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
     [
@@ -34,7 +30,8 @@ internal sealed class SessionsCommand()
     ];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_session, _end, _yes, _admin, _token];
+    public override IReadOnlyList<Symbol> Parameters =>
+        [_session, _end, SharedOptions.Yes, AdminLink.Address, AdminLink.TokenFile];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -85,14 +82,11 @@ internal sealed class SessionsCommand()
         return ExitCode.Ok;
     }
 
-    private async Task<int> EndAsync(CommandContext context, long id)
+    private static async Task<int> EndAsync(CommandContext context, long id)
     {
-        using AdminLink? admin = AdminLink.OpenIfNamed(context, _admin, _token);
-        if (!context.Get(_yes))
-        {
-            context.Confirm($"End session {Units.Hex(id)}? This deletes its ephemeral znodes and releases its locks.");
-        }
-
+        using AdminLink? admin = AdminLink.OpenIfNamed(context);
+        context.ConfirmUnlessYes(
+            $"End session {Units.Hex(id)}? This deletes its ephemeral znodes and releases its locks.");
         await SessionEnd.RunAsync(context, admin, id, context.Cancellation);
         context.Note($"session {Units.Hex(id)} has ended");
         return ExitCode.Ok;

@@ -21,15 +21,13 @@ internal sealed class SnapshotSaveCommand()
     {
         Description = "The new file",
     };
-    private readonly Option<string?> _admin = AdminLink.AddressOption();
-    private readonly Option<string?> _token = AdminLink.TokenOption();
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
         [("coord snapshot save monday.snap --admin a:8080 --token-file data/admin-token", "from member a")];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_file, _admin, _token];
+    public override IReadOnlyList<Symbol> Parameters => [_file, AdminLink.Address, AdminLink.TokenFile];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -40,7 +38,7 @@ internal sealed class SnapshotSaveCommand()
             throw new CliException($"{file} already exists. Choose another name, or delete it.", ExitCode.Conflict);
         }
 
-        using AdminLink admin = AdminLink.Open(context, _admin, _token);
+        using AdminLink admin = AdminLink.Open(context);
         using HttpResponseMessage answer = await admin.SendAsync(
             HttpMethod.Post, "/commands/snapshot?streaming=true", null, context.Cancellation);
         string partial = file + ".part";
@@ -96,7 +94,7 @@ internal sealed class SnapshotRestoreCommand() : CliCommand("restore", "Restore 
 
     /// <inheritdoc/>
     public override IReadOnlyList<Symbol> Parameters =>
-        [_file, NamespaceRestore.Yes, .. NamespaceRestore.Options, NamespaceRestore.ForceNewGroup];
+        [_file, SharedOptions.Yes, .. NamespaceRestore.Options, NamespaceRestore.ForceNewGroup];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -120,12 +118,8 @@ internal sealed class SnapshotRestoreCommand() : CliCommand("restore", "Restore 
             throw CliException.Usage($"{stray} is for a namespace. Add --namespace NAME, or remove it.");
         }
 
-        using AdminLink admin = AdminLink.Open(context, NamespaceRestore.Admin, NamespaceRestore.Token);
-        if (!context.Get(NamespaceRestore.Yes))
-        {
-            context.Confirm($"Replace the whole tree with {file}? Everything written since then is lost.");
-        }
-
+        using AdminLink admin = AdminLink.Open(context);
+        context.ConfirmUnlessYes($"Replace the whole tree with {file}? Everything written since then is lost.");
         (await admin.UploadAsync("/commands/restore", file, context.Cancellation)).Dispose();
         context.Note($"{file} is restored on all members");
         return ExitCode.Ok;

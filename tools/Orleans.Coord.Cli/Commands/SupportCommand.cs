@@ -18,7 +18,6 @@ internal sealed partial class SupportCommand()
         Description = "The archive (default coord-support-TIME.tar.gz)", Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<string?> _token = AdminLink.TokenOption();
     private readonly Option<string[]> _admin = new("--admin")
     {
         Description = "Admin servers whose metrics to include, HOST:PORT; can be repeated", HelpName = "HOST:PORT",
@@ -36,7 +35,7 @@ internal sealed partial class SupportCommand()
     ];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_file, _admin, _token, _log];
+    public override IReadOnlyList<Symbol> Parameters => [_file, _admin, AdminLink.TokenFile, _log];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
@@ -172,10 +171,9 @@ internal sealed partial class SupportCommand()
         }
     }
 
-    private async Task<string> ReadAsync(CommandContext context, string admin, string path)
+    private static async Task<string> ReadAsync(CommandContext context, string admin, string path)
     {
-        string? token = context.Get(_token) ?? context.Variable("COORD_ADMIN_TOKEN_FILE");
-        using HttpClient http = AdminLink.ClientFor(admin, context.Link.Settings, token);
+        using HttpClient http = AdminLink.ClientFor(admin, context.Link.Settings, AdminLink.TokenFileOf(context));
         http.Timeout = context.Link.Settings.Timeout;
         try
         {

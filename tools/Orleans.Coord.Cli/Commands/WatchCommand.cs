@@ -9,10 +9,6 @@ internal sealed class WatchCommand() : CliCommand("watch", "Print changes as the
 {
     private readonly Argument<string> _path =
         PathArgument("path", "The root of what to watch (default /)", optional: true);
-    private readonly Option<bool> _znode = new("--znode")
-    {
-        Description = "Only the znode and the list of its children",
-    };
     private readonly Option<int> _count = new("--count", "-n")
     {
         Description = "Stop after this many changes",
@@ -29,13 +25,13 @@ internal sealed class WatchCommand() : CliCommand("watch", "Print changes as the
     ];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_path, _znode, _count];
+    public override IReadOnlyList<Symbol> Parameters => [_path, SharedOptions.Znode, _count];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
         string path = context.Path(_path);
-        WatchScope scope = context.Get(_znode) ? WatchScope.Znode : WatchScope.Subtree;
+        WatchScope scope = context.Get(SharedOptions.Znode) ? WatchScope.Znode : WatchScope.Subtree;
         int left = context.Parsed.GetResult(_count) is null ? int.MaxValue : context.Get(_count);
         CoordClient client = await context.Link.OpenAsync(context.Cancellation);
         var known = new KnownTree();

@@ -102,6 +102,15 @@ internal sealed class CommandContext(
         }
     }
 
+    /// <summary>The same, unless the command line has the answer.</summary>
+    public void ConfirmUnlessYes(string question)
+    {
+        if (!Get(SharedOptions.Yes))
+        {
+            Confirm(question);
+        }
+    }
+
     /// <summary>Writes one JSON value and a line end.</summary>
     public void WriteJson(JsonNode value) => Out.WriteLine(JsonText.Compose(value));
 

@@ -7,18 +7,16 @@ namespace Orleans.Coord.Cli;
 internal static class SiloExit
 {
     /// <summary>The option that gives up the members of a silo that is lost.</summary>
-    public static Option<bool> ForceOption() => new("--force")
+    public static readonly Option<bool> Force = new("--force")
     {
         Description = "Remove a silo that is down, even if a namespace has no majority without it",
     };
 
     /// <summary>Drains a silo if a namespace needs it.</summary>
-    /// <param name="context">The command.</param>
+    /// <param name="context">The command. It may have <see cref="Force"/> and <see cref="GridLink.Wait"/>.</param>
     /// <param name="silo">The silo that is to leave.</param>
-    /// <param name="isForced">See <see cref="ForceOption"/>.</param>
-    /// <param name="wait">The longest time for the moves; null for the default.</param>
     /// <exception cref="CliException">Its members cannot move. The message names their namespaces.</exception>
-    public static async Task PrepareAsync(CommandContext context, int silo, bool isForced, string? wait)
+    public static async Task PrepareAsync(CommandContext context, int silo)
     {
         // The catalog cannot be read below a root. The leader refuses a harmful removal all the same.
         if (context.Link.Settings.Root.Length > 0)
@@ -30,7 +28,7 @@ internal static class SiloExit
         if (status.IsOld && On(catalog, silo).Length > 0)
         {
             // Nobody would move its members now. The leader still refuses what its last reports speak against.
-            if (!isForced)
+            if (!context.Get(Force))
             {
                 throw new CliException(
                     $"Silo {silo} has members of {Names(On(catalog, silo))}, whose state is unknown, so nothing was "
@@ -51,7 +49,7 @@ internal static class SiloExit
             return;
         }
 
-        if (isForced && status.Find(silo) is null)
+        if (context.Get(Force) && status.Find(silo) is null)
         {
             await GridLink.SubmitAsync(context, new GridRequest(GridAction.Drain, Silo: silo, IsConfirmed: true));
             context.Note($"the members of {Names(needing)} on silo {silo} are given up");
@@ -66,7 +64,7 @@ internal static class SiloExit
                 + "them. If that is impossible, restore or delete them, or stop this silo and add --force.");
         }
 
-        await DrainAsync(context, silo, needing, GridLink.ParseWait(wait));
+        await DrainAsync(context, silo, needing, GridLink.WaitOf(context));
     }
 
     /// <summary>Waits until a silo has no members of namespaces.</summary>

@@ -10,7 +10,7 @@ internal static class GridLink
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(100);
 
     /// <summary>The option that says how long to wait until a change has taken effect.</summary>
-    public static Option<string?> WaitOption() => new("--wait")
+    public static readonly Option<string?> Wait = new("--wait")
     {
         Description = "How long to wait until it is done (default 10m); the silos go on after that",
         HelpName = "TIME",
@@ -135,7 +135,7 @@ internal static class GridLink
 
     /// <summary>Waits until nothing is pending any more.</summary>
     /// <param name="context">The command.</param>
-    /// <param name="wait">The value of <see cref="WaitOption"/>.</param>
+    /// <param name="wait">The value of <see cref="Wait"/>.</param>
     /// <param name="pending">What has not happened yet, in words; null once all has.</param>
     /// <exception cref="CliException">The time is over.</exception>
     public static async Task<(Catalog Catalog, GridStatus Status)> AwaitAsync(
@@ -165,8 +165,9 @@ internal static class GridLink
         }
     }
 
-    /// <summary>Reads the value of <see cref="WaitOption"/>.</summary>
-    public static TimeSpan ParseWait(string? text) => GlobalOptions.ParseTime(text ?? "10m", "--wait");
+    /// <summary>The value of <see cref="Wait"/>; its default in a command without it.</summary>
+    public static TimeSpan WaitOf(CommandContext context) =>
+        GlobalOptions.ParseTime(context.Get(Wait) ?? "10m", "--wait");
 
     private static void RequireNoRoot(CommandContext context)
     {

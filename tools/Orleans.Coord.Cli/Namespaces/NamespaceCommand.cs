@@ -43,7 +43,6 @@ internal sealed class NamespaceCommand()
 internal sealed class NamespaceCreateCommand() : CliCommand("create", "Make a namespace, and wait until it serves")
 {
     private readonly Argument<string> _name = new("name") { Description = "Of the characters a-z, 0-9, - and _" };
-    private readonly Option<string?> _wait = GridLink.WaitOption();
     private readonly Option<int?> _members = new("--members")
     {
         Description = "How many silos have its data: 1, 3, 5 or 7 (default 3)", HelpName = "N",
@@ -81,12 +80,13 @@ internal sealed class NamespaceCreateCommand() : CliCommand("create", "Make a na
     ];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_name, _members, _port, _memory, _rate, _stripes, _wait, _yes];
+    public override IReadOnlyList<Symbol> Parameters =>
+        [_name, _members, _port, _memory, _rate, _stripes, GridLink.Wait, _yes];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
-        (string name, TimeSpan wait) = (context.Get(_name)!, GridLink.ParseWait(context.Get(_wait)));
+        (string name, TimeSpan wait) = (context.Get(_name)!, GridLink.WaitOf(context));
         var request = new GridRequest(
             GridAction.Create, name, context.Get(_members) ?? 3, context.Get(_port),
             context.Get(_memory) is { } size ? ParseSize(size) : GridRequest.DefaultMemoryBytes,
@@ -170,7 +170,6 @@ internal sealed class NamespaceMoveCommand()
 {
     private readonly Argument<string> _name = new("name") { Description = "The namespace" };
     private readonly Argument<int> _from = new("from") { Description = "The silo that has the member" };
-    private readonly Option<string?> _wait = GridLink.WaitOption();
     private readonly Argument<int?> _to = new("to")
     {
         Description = "The silo that gets it (default the best one)", Arity = ArgumentArity.ZeroOrOne,
@@ -181,13 +180,13 @@ internal sealed class NamespaceMoveCommand()
         [("coord namespace move kafka 2 5", "from silo 2 to silo 5")];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_name, _from, _to, _wait];
+    public override IReadOnlyList<Symbol> Parameters => [_name, _from, _to, GridLink.Wait];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
         (string name, int from) = (context.Get(_name)!, context.Get(_from));
-        TimeSpan wait = GridLink.ParseWait(context.Get(_wait));
+        TimeSpan wait = GridLink.WaitOf(context);
         await GridLink.SubmitAsync(context, new GridRequest(GridAction.Move, name, Silo: from, To: context.Get(_to)));
         (Catalog catalog, GridStatus status) = await GridLink.AwaitAsync(
             context, wait, (now, reports) => NamespaceCommand.PendingMove(NamespaceCommand.Find(now, name), reports));
@@ -203,19 +202,17 @@ internal sealed class NamespaceMoveCommand()
 internal sealed class NamespaceRebalanceCommand()
     : CliCommand("rebalance", "Move members, one at a time, until all silos have about as many")
 {
-    private readonly Option<string?> _wait = GridLink.WaitOption();
-
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
         [("coord namespace rebalance", "after you have added silos")];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_wait];
+    public override IReadOnlyList<Symbol> Parameters => [GridLink.Wait];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
-        TimeSpan wait = GridLink.ParseWait(context.Get(_wait));
+        TimeSpan wait = GridLink.WaitOf(context);
         await GridLink.SubmitAsync(context, new GridRequest(GridAction.Rebalance));
         (Catalog catalog, GridStatus status) = await GridLink.AwaitAsync(context, wait, static (now, reports) =>
             now.IsRebalancing ? NamespaceCommand.PendingMove(now.Namespaces, reports) ?? "more may move" : null);
@@ -254,7 +251,6 @@ internal sealed class NamespacePortCommand()
     : CliCommand("port", "Give a namespace that has none a port, for ZooKeeper clients; it never changes")
 {
     private readonly Argument<string> _name = NamespaceCommand.NameArgument();
-    private readonly Option<string?> _wait = GridLink.WaitOption();
     private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask about a port that was used" };
     private readonly Argument<int?> _port = new("port")
     {
@@ -266,12 +262,12 @@ internal sealed class NamespacePortCommand()
         [("coord namespace port acme 2281", "its sessions go on")];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_name, _port, _wait, _yes];
+    public override IReadOnlyList<Symbol> Parameters => [_name, _port, GridLink.Wait, _yes];
 
     /// <inheritdoc/>
     public override Task<int> RunAsync(CommandContext context) => NamespaceCreateCommand.SubmitAsync(
         context, new GridRequest(GridAction.Port, context.Get(_name)!, Port: context.Get(_port)),
-        GridLink.ParseWait(context.Get(_wait)), context.Get(_yes));
+        GridLink.WaitOf(context), context.Get(_yes));
 }
 
 /// <summary><c>coord namespace delete</c>.</summary>
@@ -279,28 +275,23 @@ internal sealed class NamespaceDeleteCommand()
     : CliCommand("delete", "Delete a namespace or a pool, with all its znodes; asks first")
 {
     private readonly Argument<string> _name = NamespaceCommand.NameArgument();
-    private readonly Option<bool> _yes = new("--yes", "-y") { Description = "Do not ask" };
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
         [("coord namespace delete kafka", "every silo deletes its data")];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_name, _yes];
+    public override IReadOnlyList<Symbol> Parameters => [_name, SharedOptions.Yes];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
         string name = context.Get(_name)!;
         Space[] spaces = NamespaceCommand.Find((await GridLink.ReadAsync(context)).Catalog, name);
-        if (!context.Get(_yes))
-        {
-            context.Confirm($"Delete {name} with all its znodes and sessions? This cannot be undone.");
-        }
-
+        context.ConfirmUnlessYes($"Delete {name} with all its znodes and sessions? This cannot be undone.");
         await GridLink.SubmitAsync(context, new GridRequest(GridAction.Delete, name));
         // The next command may want the same port.
-        await GridLink.AwaitAsync(context, GridLink.ParseWait(null), (catalog, status) => Array.Find(
+        await GridLink.AwaitAsync(context, GridLink.WaitOf(context), (catalog, status) => Array.Find(
             status.Silos, silo => spaces.Any(space => silo.OpenPorts.Contains(space.Port)
                 && catalog.Namespaces.All(other => other.Port != space.Port))) is { } late
             ? $"silo {late.Id} still listens for {name}"
@@ -316,20 +307,19 @@ internal sealed class DrainCommand()
 {
     private readonly Argument<int> _silo = new("silo") { Description = "The silo's id" };
     private readonly Option<bool> _undo = new("--undo") { Description = "Let the silo have members again" };
-    private readonly Option<string?> _wait = GridLink.WaitOption();
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
         [("coord drain 4", "before long maintenance; `coord member remove` drains by itself")];
 
     /// <inheritdoc/>
-    public override IReadOnlyList<Symbol> Parameters => [_silo, _undo, _wait];
+    public override IReadOnlyList<Symbol> Parameters => [_silo, _undo, GridLink.Wait];
 
     /// <inheritdoc/>
     public override async Task<int> RunAsync(CommandContext context)
     {
         (int silo, bool undo) = (context.Get(_silo), context.Get(_undo));
-        TimeSpan wait = GridLink.ParseWait(context.Get(_wait));
+        TimeSpan wait = GridLink.WaitOf(context);
         await GridLink.SubmitAsync(context, new GridRequest(undo ? GridAction.Undrain : GridAction.Drain, Silo: silo));
         (Catalog catalog, GridStatus status) =
             undo ? await GridLink.ReadJudgedAsync(context) : await SiloExit.AwaitDrainedAsync(context, silo, wait);

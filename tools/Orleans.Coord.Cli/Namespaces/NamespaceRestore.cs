@@ -17,16 +17,6 @@ internal sealed class NamespaceRestore : IDisposable
         Description = "Replace a namespace whose majority is lost for good",
     };
 
-    /// <summary>Confirms that an existing tree is replaced.</summary>
-    public static readonly Option<bool> Yes = new("--yes", "-y") { Description = "Do not ask" };
-
-    /// <summary>The silo's admin server.</summary>
-    public static readonly Option<string?> Admin = AdminLink.AddressOption();
-
-    /// <summary>Its token.</summary>
-    public static readonly Option<string?> Token = AdminLink.TokenOption();
-
-    private static readonly Option<string?> _wait = GridLink.WaitOption();
     private static readonly Option<int?> _members = new("--members")
     {
         Description = "For a new namespace, how many silos have its data (default 3)", HelpName = "N",
@@ -51,12 +41,13 @@ internal sealed class NamespaceRestore : IDisposable
     private NamespaceRestore(CommandContext context)
     {
         (_context, _name) = (context, context.Link.Settings.Namespace!);
-        _patience = GridLink.ParseWait(context.Get(_wait));
-        _admin = AdminLink.Open(context, Admin, Token);
+        _patience = GridLink.WaitOf(context);
+        _admin = AdminLink.Open(context);
     }
 
     /// <summary>The options of a command that can make a namespace.</summary>
-    public static IReadOnlyList<Option> Options { get; } = [Admin, Token, _members, _port, _memory, _wait];
+    public static IReadOnlyList<Option> Options { get; } =
+        [AdminLink.Address, AdminLink.TokenFile, _members, _port, _memory, GridLink.Wait];
 
     /// <summary>The id of the namespace that has the name now; null if there is none.</summary>
     public long? OldId => Old?.Id;
@@ -89,15 +80,9 @@ internal sealed class NamespaceRestore : IDisposable
 
     /// <summary>Asks the operator, unless the command line has the answer.</summary>
     /// <param name="source">What is restored, in a few words.</param>
-    public void Confirm(string source)
-    {
-        if (!_context.Get(Yes))
-        {
-            _context.Confirm(
-                Old is null ? $"There is no namespace {_name}. Make it from {source}?"
-                : $"Replace the whole tree of namespace {_name} with {source}? Everything written since then is lost.");
-        }
-    }
+    public void Confirm(string source) => _context.ConfirmUnlessYes(
+        Old is null ? $"There is no namespace {_name}. Make it from {source}?"
+        : $"Replace the whole tree of namespace {_name} with {source}? Everything written since then is lost.");
 
     /// <summary>Restores a snapshot's file, and waits until the namespace serves it.</summary>
     /// <param name="file">The file.</param>
@@ -165,7 +150,7 @@ internal sealed class NamespaceRestore : IDisposable
             _context.Get(_memory) is { } size ? NamespaceCreateCommand.ParseSize(size)
                 : Old?.MemoryBytes ?? GridRequest.DefaultMemoryBytes,
             Seed: new Seed(await _admin.ReadSiloAsync(_context.Cancellation), Replaces: Old?.Id));
-        _request = await GridLink.ConfirmPortAsync(_context, _request, _context.Get(Yes));
+        _request = await GridLink.ConfirmPortAsync(_context, _request, _context.Get(SharedOptions.Yes));
         await GridLink.SubmitAsync(_context, _request);
     }
 

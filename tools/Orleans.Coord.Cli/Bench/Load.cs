@@ -54,21 +54,16 @@ internal sealed class Load(CommandContext context, LoadOptions options, string r
         }
     }
 
-    /// <summary>Creates the znodes.</summary>
-    public Task<LoadResult> CreateAsync() => RunAsync("create", once: true, (client, path, cancellation) =>
-        client.CreateAsync(path, _data, CreateMode.Ephemeral, cancellationToken: cancellation));
-
-    /// <summary>Writes them.</summary>
-    public Task<LoadResult> SetAsync() => RunAsync("set", once: false, (client, path, cancellation) =>
-        client.SetAsync(path, _data, cancellationToken: cancellation));
-
-    /// <summary>Reads them.</summary>
-    public Task<LoadResult> GetAsync() => RunAsync("get", once: false, (client, path, cancellation) =>
-        client.GetAsync(path, cancellation));
-
-    /// <summary>Deletes them.</summary>
-    public Task<LoadResult> DeleteAsync() => RunAsync("delete", once: true, (client, path, cancellation) =>
-        client.DeleteAsync(path, cancellationToken: cancellation));
+    /// <summary>Creates the znodes, writes them, reads them, and deletes them.</summary>
+    public async Task<List<LoadResult>> MeasureAsync() =>
+    [
+        await RunAsync("create", once: true, (client, path, stop) =>
+            client.CreateAsync(path, _data, CreateMode.Ephemeral, cancellationToken: stop)),
+        await RunAsync("set", once: false, (client, path, stop) =>
+            client.SetAsync(path, _data, cancellationToken: stop)),
+        await RunAsync("get", once: false, (client, path, stop) => client.GetAsync(path, stop)),
+        await RunAsync("delete", once: true, (client, path, stop) => client.DeleteAsync(path, cancellationToken: stop)),
+    ];
 
     /// <summary>Ends the sessions, which deletes their znodes. Then deletes the parent.</summary>
     public async ValueTask DisposeAsync()

@@ -42,14 +42,11 @@ internal sealed class BenchCommand() : CliCommand("bench", "Measure the throughp
             $"loading {context.Link.Settings.ServerNames}: {Units.Count(options.Clients, "session")} with "
             + $"{Units.Count(options.Depth, "request")} each at a time. The znodes are below {root}, and are deleted "
             + "at the end");
-        var results = new List<LoadResult>();
+        List<LoadResult> results;
         await using (var load = new Load(context, options, root))
         {
             await load.OpenAsync();
-            results.Add(await load.CreateAsync());
-            results.Add(await load.SetAsync());
-            results.Add(await load.GetAsync());
-            results.Add(await load.DeleteAsync());
+            results = await load.MeasureAsync();
         }
 
         Write(context, results);

@@ -78,9 +78,16 @@ internal sealed class CreateCommand() : CliCommand("create", "Create a znode")
                 return await client.CreateAsync(path, data, mode, acl, ttl, limit);
             });
         }
-        catch (CoordException e) when (e.Code is CoordErrorCode.NoNode or CoordErrorCode.Unimplemented)
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoNode)
         {
-            throw new CliException(Explain(e.Code, path, mode), Failures.CodeOf(e.Code));
+            throw new CliException(
+                $"{path} has no parent {Znodes.Parent(path)}. Use -p to create missing parents too.");
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.Unimplemented && ttl is not null)
+        {
+            throw new CliException(
+                "This server does not support a time to live. Enable it with --set Coord:ExtendedTypes=true on a silo, "
+                + "or with zookeeper.extendedTypesEnabled=true on a ZooKeeper.");
         }
 
         context.Out.WriteLine(context.Json ? JsonText.Compose(JsonText.Of(made.Path, made.Stat)) : made.Path);
@@ -109,16 +116,6 @@ internal sealed class CreateCommand() : CliCommand("create", "Create a znode")
                 "A znode cannot be of all these kinds. You can combine --sequential with --ephemeral or --ttl, and "
                 + "--container with none of them."),
         };
-
-    private static string Explain(CoordErrorCode code, string path, CreateMode mode) => code switch
-    {
-        CoordErrorCode.NoNode => $"{path} has no parent {Znodes.Parent(path)}. Use -p to create missing parents too.",
-        CoordErrorCode.Unimplemented => mode is CreateMode.PersistentWithTtl or CreateMode.PersistentSequentialWithTtl
-            ? "This server does not support a time to live. Enable it with --set Coord:ExtendedTypes=true on a silo, "
-                + "or with zookeeper.extendedTypesEnabled=true on a ZooKeeper."
-            : Failures.Explain(code, path),
-        _ => Failures.Explain(code, path),
-    };
 
     private static async Task HoldAsync(CommandContext context, string path)
     {

@@ -37,11 +37,8 @@ internal static class Units
     };
 
     /// <summary>The age of a server's time stamp. It is never negative, although clocks differ.</summary>
-    public static string Ago(long unixMs, DateTimeOffset now)
-    {
-        TimeSpan age = now - DateTimeOffset.FromUnixTimeMilliseconds(unixMs);
-        return Duration(age < TimeSpan.Zero ? TimeSpan.Zero : age);
-    }
+    public static string Ago(long unixMs, DateTimeOffset now) =>
+        Duration(now - DateTimeOffset.FromUnixTimeMilliseconds(unixMs));
 
     /// <summary>A server's time stamp in local time; a dash for znodes that were always there.</summary>
     public static string Time(long unixMs) => unixMs == 0

@@ -66,7 +66,7 @@ internal sealed class CommandRunner
         {
             faults.ForEach(Complain);
 
-            string command = string.Join(' ', Names(parsed.CommandResult.Command));
+            string command = string.Join(' ', ["coord", .. CommandTable.WordsOf(parsed.CommandResult)]);
             _terminal.Error.WriteLine(_terminal.ErrorPaint.Dim($"`{command} --help` shows its options."));
             return ExitCode.Usage;
         }
@@ -137,12 +137,6 @@ internal sealed class CommandRunner
         "ADDAUTH" => " Pass credentials with --auth or COORD_AUTH.",
         _ => "",
     };
-
-    private static IEnumerable<string> Names(Command command)
-    {
-        IEnumerable<string> parents = command.Parents.OfType<Command>().SelectMany(Names);
-        return parents.Append(command is RootCommand ? "coord" : command.Name);
-    }
 
     private RootCommand Build()
     {

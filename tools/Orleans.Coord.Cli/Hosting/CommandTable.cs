@@ -1,3 +1,5 @@
+using System.CommandLine.Parsing;
+
 namespace Orleans.Coord.Cli;
 
 /// <summary>All commands, in the order of the help. Each is one class, and is listed here once.</summary>
@@ -26,4 +28,8 @@ internal static class CommandTable
 
     /// <summary>All commands.</summary>
     public static IEnumerable<CliCommand> All => Groups.SelectMany(static group => group.Commands);
+
+    /// <summary>The words that name a command, such as <c>member</c> and <c>add</c>; none for the program.</summary>
+    public static string[] WordsOf(CommandResult command) =>
+        command.Parent is CommandResult parent ? [.. WordsOf(parent), command.Command.Name] : [];
 }

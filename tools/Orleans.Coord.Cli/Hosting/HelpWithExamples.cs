@@ -15,8 +15,7 @@ internal sealed class HelpWithExamples(HelpAction usual, Func<Command[]> siloCom
     public override int Invoke(ParseResult parseResult)
     {
         TextWriter writer = parseResult.InvocationConfiguration.Output;
-        Command command = parseResult.CommandResult.Command;
-        if (command is RootCommand)
+        if (parseResult.CommandResult.Command is RootCommand)
         {
             WriteOverview(writer);
             return ExitCode.Ok;
@@ -27,7 +26,7 @@ internal sealed class HelpWithExamples(HelpAction usual, Func<Command[]> siloCom
         usual.Invoke(parseResult);
         parseResult.InvocationConfiguration.Output = writer;
         writer.WriteLine(WithoutCommonOptions(own.ToString()).TrimEnd());
-        WriteExamples(writer, Find(command, CommandTable.All));
+        WriteExamples(writer, Find(CommandTable.WordsOf(parseResult.CommandResult)));
         WriteCommonOptions(writer);
         return ExitCode.Ok;
     }
@@ -105,13 +104,6 @@ internal sealed class HelpWithExamples(HelpAction usual, Func<Command[]> siloCom
         }
     }
 
-    private static CliCommand? Find(Command command, IEnumerable<CliCommand> commands)
-    {
-        if (command.Parents.OfType<Command>().FirstOrDefault(static c => c is not RootCommand) is { } parent)
-        {
-            commands = Find(parent, commands)?.Parts ?? [];
-        }
-
-        return commands.FirstOrDefault(c => c.Name == command.Name);
-    }
+    private static CliCommand? Find(string[] words) =>
+        (words.Length == 1 ? CommandTable.All : Find(words[..^1])?.Parts)?.FirstOrDefault(one => one.Name == words[^1]);
 }

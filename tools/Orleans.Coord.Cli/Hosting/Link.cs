@@ -79,6 +79,20 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
             },
             cancellation);
 
+    /// <summary>Asks whether a znode exists, even if the caller may not read it.</summary>
+    /// <returns>Its stat; all zeros if the server hides it from this caller; null if there is no such znode.</returns>
+    public async Task<Stat?> StatOrBlankAsync(string path, CancellationToken cancellation)
+    {
+        try
+        {
+            return await AskAsync((client, limit) => client.ExistsAsync(path, limit), cancellation);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+        {
+            return default(Stat);
+        }
+    }
+
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {

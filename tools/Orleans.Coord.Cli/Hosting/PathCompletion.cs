@@ -29,19 +29,13 @@ internal static class PathCompletion
         }
     }
 
-    /// <summary>Splits a word after its last slash.</summary>
-    internal static (string Typed, string Prefix) Split(string word)
-    {
-        int slash = word.LastIndexOf('/');
-        return (word[..(slash + 1)], word[(slash + 1)..]);
-    }
-
     // Any client can choose a name, and a shell inserts it without quotes. It would run `a;reboot`.
     private static bool IsHarmless(char letter) => char.IsLetterOrDigit(letter) || "._-+=:,@%".Contains(letter);
 
     private static async Task<List<string>> ListAsync(CompletionContext context, string word)
     {
-        (string typed, string prefix) = Split(word);
+        int slash = word.LastIndexOf('/');
+        (string typed, string prefix) = (word[..(slash + 1)], word[(slash + 1)..]);
         using var limit = new CancellationTokenSource(_patience);
         await using Link? own = Shell is not null ? null : new Link(await NamespaceOption.ApplyAsync(
             context.ParseResult, ConnectionSettings.From(context.ParseResult, Environment.GetEnvironmentVariable),

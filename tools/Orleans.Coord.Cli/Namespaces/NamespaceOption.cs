@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.CommandLine.Parsing;
 using Orleans.Coord.Replication.Grid;
 
 namespace Orleans.Coord.Cli;
@@ -30,7 +29,7 @@ internal static class NamespaceOption
         }
 
         ConnectionSettings cluster = settings.OfCluster();
-        string[] command = [.. Words(parsed.CommandResult)];
+        string[] command = CommandTable.WordsOf(parsed.CommandResult);
         return command switch
         {
             ["namespace" or "drain", ..] => typed is null ? cluster : throw CliException.Usage(
@@ -78,7 +77,4 @@ internal static class NamespaceOption
     /// <summary>The refusal of a pool's name where one tree is needed.</summary>
     public static CliException IsPool(string name) =>
         new($"{name} is a pool. Name one of its stripes, such as {name}.0.");
-
-    private static IEnumerable<string> Words(CommandResult command) =>
-        command.Parent is CommandResult parent ? Words(parent).Append(command.Command.Name) : [];
 }

@@ -66,6 +66,7 @@ internal static partial class SessionReader
     internal static List<SessionReport> Merge(IReadOnlyList<Answers> answers)
     {
         var found = new Dictionary<long, SessionReport>();
+        Dictionary<long, List<string>> watches = [];
         SessionReport Of(long id) => found.GetValueOrDefault(id) ?? new SessionReport(id);
         foreach (Answers one in answers)
         {
@@ -78,6 +79,11 @@ internal static partial class SessionReader
             {
                 long id = Units.ParseZxid(known.Groups["id"].Value);
                 found[id] = Of(id);
+            }
+
+            foreach ((long id, List<string> paths) in Grouped(one.Watches ?? "", ""))
+            {
+                watches[id] = paths;
             }
         }
 
@@ -100,15 +106,6 @@ internal static partial class SessionReader
         }
 
         bool told = answers.Any(static one => one.Watches is not null);
-        Dictionary<long, List<string>> watches = [];
-        foreach (Answers one in answers)
-        {
-            foreach ((long id, List<string> paths) in Grouped(one.Watches ?? "", ""))
-            {
-                watches[id] = paths;
-            }
-        }
-
         return
         [
             .. found.Values

@@ -27,10 +27,6 @@ internal sealed class JobBoard(TreeAccess tree)
     /// <summary>The parent of the jobs of an application with that root.</summary>
     public static string FolderOf(string root) => Znodes.Under(root, JobState.Parent);
 
-    /// <summary>The path of one key of the job at a path.</summary>
-    /// <exception cref="ArgumentException">The key is not valid.</exception>
-    public static string PathOf(string jobPath, string key) => JobState.PathOf(jobPath, key);
-
     /// <summary>A job for programs and for the page.</summary>
     public static JsonObject ToJson(string path, CoordJobStatus job) => new()
     {

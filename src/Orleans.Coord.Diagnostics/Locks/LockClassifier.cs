@@ -35,31 +35,22 @@ internal sealed class LockClassifier(
     /// <summary>All recipes, sorted by path.</summary>
     public List<LockReport> Classify()
     {
-        var reports = new List<LockReport>();
+        List<LockReport?> found = [];
         // Recipes with several parents come first, because their parts are not separate locks.
         foreach (string parent in ephemerals.Keys.Order(StringComparer.Ordinal))
         {
-            AddIfAny(reports, Semaphore(parent) ?? CuratorSemaphore(parent) ?? Queue(parent));
+            found.Add(Semaphore(parent) ?? CuratorSemaphore(parent) ?? Queue(parent));
         }
 
         foreach (string parent in ephemerals.Keys.Where(path => !_used.Contains(path)).Order(StringComparer.Ordinal))
         {
-            AddIfAny(reports, Line(parent));
-            AddIfAny(reports, Latch(parent));
-            AddIfAny(reports, NumberedPlaces(parent));
-            AddIfAny(reports, Group(parent));
+            found.AddRange([Line(parent), Latch(parent), NumberedPlaces(parent), Group(parent)]);
         }
 
+        List<LockReport> reports =
+            [.. found.OfType<LockReport>().Where(static report => report.Holders.Count + report.Waiters.Count > 0)];
         reports.Sort(static (a, b) => Znodes.Compare(a.Path, b.Path));
         return reports;
-    }
-
-    private static void AddIfAny(List<LockReport> reports, LockReport? report)
-    {
-        if (report is not null && report.Holders.Count + report.Waiters.Count > 0)
-        {
-            reports.Add(report);
-        }
     }
 
     /// <summary>The semaphore of this SDK and kazoo: holders are below PATH, and waiters below PATH-__lock__.</summary>

@@ -26,13 +26,6 @@ internal enum ZnodeAction
 /// <param name="Version">The version that the reader saw; a znode with another one is not changed.</param>
 internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
 {
-    // ZooKeeper's numbers.
-    private const int Persistent = 0;
-    private const int Sequential = 2;
-    private const int Container = 4;
-    private const int WithTtl = 5;
-    private const int SequentialWithTtl = 6;
-
     /// <summary>
     /// The czxid of the znode that the reader saw; null for any. A znode that was deleted and created again has
     /// another one, but may have the same version.
@@ -77,7 +70,7 @@ internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
                     ? long.Parse(hex.AsSpan("0x".Length), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture)
                     : null,
                 Data = Convert.FromBase64String((string?)wish["data"] ?? ""),
-                Mode = mode,
+                Mode = (int)mode,
                 TtlMs = (long?)wish["ttl_ms"] ?? -1,
                 Acl = acl,
             };
@@ -91,13 +84,13 @@ internal sealed record ZnodeChange(ZnodeAction Action, string Path, int Version)
         }
     }
 
-    private static int? ModeOf(string? kind, bool isSequential) => (kind, isSequential) switch
+    private static CreateMode? ModeOf(string? kind, bool isSequential) => (kind, isSequential) switch
     {
-        (null or "persistent", false) => Persistent,
-        (null or "persistent", true) => Sequential,
-        ("container", false) => Container,
-        ("ttl", false) => WithTtl,
-        ("ttl", true) => SequentialWithTtl,
+        (null or "persistent", false) => CreateMode.Persistent,
+        (null or "persistent", true) => CreateMode.PersistentSequential,
+        ("container", false) => CreateMode.Container,
+        ("ttl", false) => CreateMode.PersistentWithTtl,
+        ("ttl", true) => CreateMode.PersistentSequentialWithTtl,
         _ => null,
     };
 

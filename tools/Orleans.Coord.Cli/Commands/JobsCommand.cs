@@ -103,7 +103,7 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
         {
             try
             {
-                report = await board.ReadAsync(JobBoard.PathOf(path, key))
+                report = await board.ReadAsync(JobState.PathOf(path, key))
                     ?? throw new CliException(Plain($"The job {name} has no key '{key}'."));
             }
             catch (ArgumentException e)

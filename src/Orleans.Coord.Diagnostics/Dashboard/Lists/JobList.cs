@@ -62,7 +62,7 @@ internal sealed class JobList(Surveys surveys, Func<TreeAccess> open, bool isApp
             yield break;
         }
 
-        await foreach (ReadResult read in tree.ReadManyAsync(keys.Select(key => JobBoard.PathOf(job.Path, key))))
+        await foreach (ReadResult read in tree.ReadManyAsync(keys.Select(key => JobState.PathOf(job.Path, key))))
         {
             if (ReportOf(read, Znodes.Name(job.Path), all) is { } report)
             {

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.IO.Hashing;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Migration.Import;
 
@@ -170,7 +171,7 @@ internal sealed class SnapshotBuilder
 
     private static void Seal(JuteWriter output)
     {
-        output.WriteLong(Adler32.Of(output.Written));
+        output.WriteLong(Adler32.HashToUInt32(output.Written));
         output.WriteString("/");
     }
 }
@@ -229,7 +230,7 @@ internal sealed class LogBuilder
         record.WriteLong(1_700_000_000_000);
         record.WriteInt(type);
         write(record);
-        _output.WriteLong(Adler32.Of(record.Written));
+        _output.WriteLong(Adler32.HashToUInt32(record.Written));
         _output.WriteBuffer(record.Written);
         _output.WriteByte((byte)'B');
         return this;

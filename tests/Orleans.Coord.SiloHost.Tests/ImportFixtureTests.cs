@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
 using Orleans.Coord.Migration.Import;
 using Orleans.Coord.Tree;
 
@@ -109,7 +110,7 @@ public sealed class ImportFixtureTests
         byte[] copy = [.. log];
         Span<byte> record = copy.AsSpan(Length + sizeof(int), BinaryPrimitives.ReadInt32BigEndian(log.AsSpan(Length)));
         Corpus.Damage(random, record);
-        BinaryPrimitives.WriteUInt32BigEndian(copy.AsSpan(Checksum), Adler32.Of(record));
+        BinaryPrimitives.WriteUInt32BigEndian(copy.AsSpan(Checksum), Adler32.HashToUInt32(record));
         return copy;
     }
 }

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using System.Text;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Migration.Import;
@@ -19,7 +20,7 @@ internal sealed class ZooKeeperSnapshotFile
 
     private readonly Stream _output;
     private readonly JuteWriter _pending = new();
-    private Adler32 _sum = new();
+    private readonly Adler32 _sum = new();
 
     private ZooKeeperSnapshotFile(Stream output) => _output = output;
 
@@ -114,7 +115,7 @@ internal sealed class ZooKeeperSnapshotFile
     private void Seal()
     {
         Flush(0);
-        _pending.WriteLong(_sum.Value);
+        _pending.WriteLong(_sum.GetCurrentHashAsUInt32());
         _pending.WriteString("/");
         Flush(0);
     }
@@ -123,7 +124,7 @@ internal sealed class ZooKeeperSnapshotFile
     {
         if (_pending.Length > fromBytes)
         {
-            _sum.Add(_pending.Written);
+            _sum.Append(_pending.Written);
             _output.Write(_pending.Written);
             _pending.Clear();
         }

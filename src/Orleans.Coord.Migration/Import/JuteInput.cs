@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
 
 namespace Orleans.Coord.Migration.Import;
 
@@ -13,7 +14,7 @@ internal sealed class JuteInput(Stream stream)
     private const int FirstBytes = 1 << 20;
 
     private readonly byte[] _buffer = new byte[1 << 16];
-    private Adler32 _sum = new();
+    private readonly Adler32 _sum = new();
     private long _before;
     private int _position;
     private int _end;
@@ -26,8 +27,8 @@ internal sealed class JuteInput(Stream stream)
     {
         get
         {
-            Adler32 sum = _sum;
-            sum.Add(_buffer.AsSpan(0, _position));
+            Adler32 sum = _sum.Clone();
+            sum.Append(_buffer.AsSpan(0, _position));
             return sum;
         }
     }
@@ -115,7 +116,7 @@ internal sealed class JuteInput(Stream stream)
 
     private bool Fill()
     {
-        _sum.Add(_buffer.AsSpan(0, _position));
+        _sum.Append(_buffer.AsSpan(0, _position));
         _before += _position;
         _buffer.AsSpan(_position, _end - _position).CopyTo(_buffer);
         _end -= _position;

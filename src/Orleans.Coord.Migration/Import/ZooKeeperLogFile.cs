@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
 
 namespace Orleans.Coord.Migration.Import;
 
@@ -88,7 +89,7 @@ internal sealed class ZooKeeperLogFile : IDisposable
             return End(start);
         }
 
-        return end[0] == EndOfRecord && Adler32.Of(record) == checksum
+        return end[0] == EndOfRecord && Adler32.HashToUInt32(record) == checksum
             ? record
             : throw new InvalidDataException($"the record at byte {start} does not match its checksum");
     }
@@ -173,7 +174,7 @@ internal sealed class ZooKeeperLogFile : IDisposable
 
         byte[] record = new byte[length];
         return ReadAt(at + PrefixBytes, record) == length
-            && Adler32.Of(record) == BinaryPrimitives.ReadUInt32BigEndian(prefix[sizeof(int)..]);
+            && Adler32.HashToUInt32(record) == BinaryPrimitives.ReadUInt32BigEndian(prefix[sizeof(int)..]);
     }
 
     private bool IsWholeAtAnotherLength(long start, long last)
@@ -192,12 +193,12 @@ internal sealed class ZooKeeperLogFile : IDisposable
         var sum = new Adler32();
         for (int i = 0; i < bytes.Length; i++)
         {
-            if (bytes[i] == EndOfRecord && sum.Value == checksum && i >= MinRecordBytes)
+            if (bytes[i] == EndOfRecord && sum.GetCurrentHashAsUInt32() == checksum && i >= MinRecordBytes)
             {
                 return true;
             }
 
-            sum.Add(bytes.AsSpan(i, 1));
+            sum.Append(bytes.AsSpan(i, 1));
         }
 
         return false;

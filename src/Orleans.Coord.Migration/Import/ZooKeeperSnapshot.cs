@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.IO.Hashing;
 using System.Text;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
@@ -149,7 +150,7 @@ internal sealed class ZooKeeperSnapshot
     private void ReadEnd(JuteInput input)
     {
         const int MaxBytes = 256;
-        uint expected = input.Checksum.Value;
+        uint expected = input.Checksum.GetCurrentHashAsUInt32();
         bool isSealed = input.ReadLong() == expected && ReadPath(input).AsSpan().SequenceEqual("/"u8);
         if (!isSealed)
         {
@@ -170,7 +171,7 @@ internal sealed class ZooKeeperSnapshot
         // There is a digest since 3.6 and a zxid since 3.9. Each may be turned off, and is followed by a checksum of
         // everything before it.
         byte[] bytes = [.. rest];
-        if (!TryReadDigest(bytes, sum) && !TryReadZxid(bytes, sum))
+        if (!TryReadDigest(bytes, sum.Clone()) && !TryReadZxid(bytes, sum))
         {
             throw new InvalidDataException("what follows its content is damaged");
         }
@@ -193,7 +194,7 @@ internal sealed class ZooKeeperSnapshot
         }
 
         int end = reader.Position;
-        if (reader.Failed || !IsSealed(ref bytes, end, ref sum) || !TryReadZxid(bytes, sum))
+        if (reader.Failed || !IsSealed(ref bytes, end, sum) || !TryReadZxid(bytes, sum))
         {
             return false;
         }
@@ -216,7 +217,7 @@ internal sealed class ZooKeeperSnapshot
         }
 
         long zxid = BinaryPrimitives.ReadInt64BigEndian(bytes);
-        if (!IsSealed(ref bytes, sizeof(long), ref sum) || !bytes.IsEmpty)
+        if (!IsSealed(ref bytes, sizeof(long), sum) || !bytes.IsEmpty)
         {
             return false;
         }
@@ -226,13 +227,14 @@ internal sealed class ZooKeeperSnapshot
     }
 
     // Continues after the checksum of a part.
-    private static bool IsSealed(ref ReadOnlySpan<byte> bytes, int length, ref Adler32 sum)
+    private static bool IsSealed(ref ReadOnlySpan<byte> bytes, int length, Adler32 sum)
     {
-        sum.Add(bytes[..length]);
+        sum.Append(bytes[..length]);
         var reader = new JuteReader(bytes[length..]);
-        bool isSealed = reader.ReadLong() == sum.Value && reader.ReadString().SequenceEqual("/"u8) && !reader.Failed;
+        bool isSealed = reader.ReadLong() == sum.GetCurrentHashAsUInt32()
+            && reader.ReadString().SequenceEqual("/"u8) && !reader.Failed;
         int end = length + reader.Position;
-        sum.Add(bytes[length..end]);
+        sum.Append(bytes[length..end]);
         bytes = bytes[end..];
         return isSealed;
     }

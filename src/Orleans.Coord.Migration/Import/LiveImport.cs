@@ -9,7 +9,7 @@ internal sealed class LiveImport(
     private const string NoDigest = "no digest of ZooKeeper's to compare";
     private const string StillChanges = "The source does not stop changing: stop its writers first.";
     private const int MaxPasses = 5;
-    private const int WordTimeoutMs = 10_000;
+    private static readonly TimeSpan _wordTimeout = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _longestPause = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan _tellEvery = TimeSpan.FromSeconds(30);
@@ -114,7 +114,9 @@ internal sealed class LiveImport(
 
         if (ZooKeeperConnection.TryParse(source, out string host, out ushort port))
         {
-            mirror.Expected = CountZnodes(ZooKeeperConnection.Ask(host, port, "srvr", WordTimeoutMs));
+            var settings = new ConnectionSettings { Servers = [new(host, port)], WordTimeout = _wordTimeout };
+            mirror.Expected = CountZnodes(
+                FourLetterWords.TryAskAsync(settings, settings.Servers[0], "srvr", default).GetAwaiter().GetResult());
         }
 
         return mirror;

@@ -64,7 +64,8 @@ internal sealed class ZooKeeperConnection : IDisposable
     /// <exception cref="SocketException">Nobody listens there.</exception>
     public static ZooKeeperConnection Open(string host, int port, int timeoutMs, string? name = null)
     {
-        var connection = new ZooKeeperConnection(Dial(host, port), TimeSpan.FromMilliseconds(timeoutMs), name);
+        Socket socket = Dialling.ConnectAsync(host, port, CancellationToken.None).GetAwaiter().GetResult();
+        var connection = new ZooKeeperConnection(socket, TimeSpan.FromMilliseconds(timeoutMs), name);
         try
         {
             connection.Await(connection._client.WaitForConnectedAsync());
@@ -74,22 +75,6 @@ internal sealed class ZooKeeperConnection : IDisposable
         {
             connection.Dispose();
             throw;
-        }
-    }
-
-    /// <summary>Sends a four-letter command. Returns null if nobody answers.</summary>
-    public static string? Ask(string host, int port, string word, int timeoutMs)
-    {
-        try
-        {
-            using var stream = new NetworkStream(Dial(host, port), ownsSocket: true) { ReadTimeout = timeoutMs };
-            stream.Write(Encoding.ASCII.GetBytes(word));
-            using var answer = new StreamReader(stream);
-            return answer.ReadToEnd();
-        }
-        catch (Exception e) when (e is IOException or SocketException)
-        {
-            return null;
         }
     }
 
@@ -137,9 +122,6 @@ internal sealed class ZooKeeperConnection : IDisposable
 
     /// <summary>Ends the session, if the connection still allows it.</summary>
     public void Dispose() => _client.Dispose();
-
-    private static Socket Dial(string host, int port) =>
-        Dialling.ConnectAsync(host, port, CancellationToken.None).GetAwaiter().GetResult();
 
     private void Await(Task call)
     {

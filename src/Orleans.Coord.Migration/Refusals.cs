@@ -10,14 +10,9 @@ internal static class Refusals
         {
             return command();
         }
-        catch (Exception e) when (e is StartupException or IOException or UnauthorizedAccessException)
+        catch (Exception e) when ((e is StartupException ? e.Message : Failures.Explain(e)?.Message) is { } message)
         {
-            Console.Error.WriteLine("coord: " + e.Message);
-            return 1;
-        }
-        catch (Exception e) when (Failures.Explain(e) is { } explained)
-        {
-            Console.Error.WriteLine("coord: " + explained.Message);
+            Console.Error.WriteLine("coord: " + message);
             return 1;
         }
     }

@@ -35,15 +35,9 @@ internal sealed record RestorePoint(long Zxid, DateTimeOffset Time)
     public static string Text(DateTimeOffset time) =>
         time.UtcDateTime.ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    private static long ParseZxid(string option, string text)
-    {
-        bool isHex = text.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
-        return long.TryParse(
-            isHex ? text[2..] : text, isHex ? NumberStyles.AllowHexSpecifier : NumberStyles.None,
-            CultureInfo.InvariantCulture, out long zxid) && zxid > 0
-            ? zxid
-            : throw new StartupException($"{option} {text} must be a zxid, such as 0x1a2b.");
-    }
+    private static long ParseZxid(string option, string text) => Units.TryParseZxid(text, out long zxid) && zxid > 0
+        ? zxid
+        : throw new StartupException($"{option} {text} must be a zxid, such as 0x1a2b.");
 
     // Without a zone it would mean another moment on each machine.
     private static DateTimeOffset ParseTime(string text) =>

@@ -304,8 +304,7 @@ internal sealed class LiveZooKeeper(
                 TakeChildren(path, ref reader);
                 break;
             case OpCode.GetData:
-                ReadOnlySpan<byte> data = reader.ReadBuffer(out bool isNull);
-                byte[]? content = isNull ? null : data.ToArray();
+                byte[]? content = ZooKeeperTransactions.ReadData(ref reader);
                 Stat stat = LastStat(path, ref reader);
                 _halves[path] = (stat, content);
                 if (_seen.Add(path) && stat.NumChildren > 0)

@@ -102,10 +102,8 @@ internal sealed class Spool : IDisposable
 
     private static ImportedZnode ReadZnode(ref JuteReader reader)
     {
-        ReadOnlySpan<byte> data = reader.ReadBuffer(out bool noData);
-        byte[]? content = noData ? null : data.ToArray();
-        ReadOnlySpan<byte> acl = reader.ReadBuffer(out bool noAcl);
-        byte[]? list = noAcl ? null : acl.ToArray();
+        byte[]? content = ZooKeeperTransactions.ReadData(ref reader);
+        byte[]? list = ZooKeeperTransactions.ReadData(ref reader);
         Stat stat = reader.ReadStat();
         return new ImportedZnode
         {

@@ -1,6 +1,6 @@
-using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Text;
+using Orleans.Coord.Jute;
 using Orleans.Coord.Tree;
 
 namespace Orleans.Coord.Migration.Import;
@@ -13,8 +13,6 @@ internal static class ZooKeeperDigest
 {
     /// <summary>The version of the digest. Others are not compared.</summary>
     public const int Version = 2;
-
-    private const int StatBytes = 60;
 
     // Paths are hashed in Java's default charset, which depended on the locale until Java 18.
     private static readonly Encoding[] Charsets = [Encoding.UTF8, Encoding.ASCII, Encoding.Latin1];
@@ -43,7 +41,7 @@ internal static class ZooKeeperDigest
         ulong sum = 0;
         bool found = false;
         var crc = new Crc32();
-        byte[] stat = new byte[StatBytes];
+        var stat = new JuteWriter();
         tree((in VisitedZnode znode) =>
         {
             if (znode.Path.StartsWith("/zookeeper/"u8))
@@ -57,7 +55,7 @@ internal static class ZooKeeperDigest
             crc.Append(isOther ? charset.GetBytes(Encoding.UTF8.GetString(path)) : path);
             crc.Append(znode.Data.AsSpan());
             WriteStat(stat, znode);
-            crc.Append(stat);
+            crc.Append(stat.Written);
             sum += crc.GetCurrentHashAsUInt32();
             crc.Reset();
         });
@@ -65,23 +63,18 @@ internal static class ZooKeeperDigest
         return sum;
     }
 
-    private static void WriteStat(Span<byte> bytes, in VisitedZnode znode)
+    private static void WriteStat(JuteWriter writer, in VisitedZnode znode)
     {
         Stat stat = znode.Stat;
-        ReadOnlySpan<long> longs = [stat.Czxid, stat.Mzxid, stat.Pzxid, stat.Ctime, stat.Mtime];
-        foreach (long value in longs)
-        {
-            BinaryPrimitives.WriteInt64BigEndian(bytes, value);
-            bytes = bytes[sizeof(long)..];
-        }
-
-        ReadOnlySpan<int> ints = [stat.Version, znode.CreatedChildren, stat.Aversion];
-        foreach (int value in ints)
-        {
-            BinaryPrimitives.WriteInt32BigEndian(bytes, value);
-            bytes = bytes[sizeof(int)..];
-        }
-
-        BinaryPrimitives.WriteInt64BigEndian(bytes, znode.Owner.Encoded);
+        writer.Clear();
+        writer.WriteLong(stat.Czxid);
+        writer.WriteLong(stat.Mzxid);
+        writer.WriteLong(stat.Pzxid);
+        writer.WriteLong(stat.Ctime);
+        writer.WriteLong(stat.Mtime);
+        writer.WriteInt(stat.Version);
+        writer.WriteInt(znode.CreatedChildren);
+        writer.WriteInt(stat.Aversion);
+        writer.WriteLong(znode.Owner.Encoded);
     }
 }

@@ -73,7 +73,8 @@ internal sealed class ZooKeeperTransactions(TreeReplay replay)
         }
     }
 
-    private static byte[]? ReadData(ref JuteReader reader)
+    /// <summary>Reads a buffer that may be null.</summary>
+    public static byte[]? ReadData(ref JuteReader reader)
     {
         ReadOnlySpan<byte> data = reader.ReadBuffer(out bool isNull);
         return isNull ? null : data.ToArray();

@@ -51,17 +51,15 @@ internal static class Units
 
     /// <summary>Reads a zxid or a session's id, decimal or with 0x.</summary>
     /// <exception cref="CliException">It cannot be read.</exception>
-    public static long ParseZxid(string text, string what = "zxid")
-    {
-        bool hex = text.StartsWith("0x", StringComparison.OrdinalIgnoreCase);
-        return long.TryParse(
-            hex ? text[2..] : text,
-            hex ? NumberStyles.AllowHexSpecifier : NumberStyles.None,
-            CultureInfo.InvariantCulture,
-            out long zxid)
-            ? zxid
-            : throw CliException.Usage($"'{text}' is not a valid {what}. Write for instance 1042 or 0x412.");
-    }
+    public static long ParseZxid(string text, string what = "zxid") => TryParseZxid(text, out long zxid)
+        ? zxid
+        : throw CliException.Usage($"'{text}' is not a valid {what}. Write for instance 1042 or 0x412.");
+
+    /// <summary>The same, but returns whether it can be read.</summary>
+    public static bool TryParseZxid(string text, out long zxid) =>
+        text.StartsWith("0x", StringComparison.OrdinalIgnoreCase)
+            ? long.TryParse(text[2..], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out zxid)
+            : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out zxid);
 
     private static string Two(int large, string largeUnit, int small, string smallUnit) =>
         small == 0 ? $"{large} {largeUnit}" : $"{large} {largeUnit} {small} {smallUnit}";

@@ -17,6 +17,9 @@ internal sealed record SavedState(CoordStateMachine Machine, QuorumConfig Group,
     /// <summary>The term of the last entry.</summary>
     public Term LastTerm { get; init; }
 
+    /// <summary>How many of the last entries may not have been acknowledged.</summary>
+    public long Undecided => Math.Max(0, Last.Value - Committed.Value);
+
     /// <summary>What was left out of the log, for the operator.</summary>
     public IReadOnlyList<string> Notes { get; init; } = [];
 

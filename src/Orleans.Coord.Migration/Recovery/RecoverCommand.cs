@@ -97,7 +97,7 @@ internal static class RecoverCommand
 
         string target = Path.GetFullPath(to);
         Survivor survivor = Survivor.Read(parsed.GetValue(Data)!, target, parsed.GetValue(AcceptTailLoss));
-        Console.WriteLine(Describe(survivor, target));
+        Console.WriteLine(survivor.Description);
         foreach (string note in survivor.Notes)
         {
             Console.WriteLine($"For the new group only: {note}");
@@ -154,14 +154,13 @@ internal static class RecoverCommand
         using NamespaceRestore restore = await NamespaceRestore.PrepareAsync(context, RestoreKind.Recovery);
         string folder = MemberFolder.Find(context.Get(Data)!, name, restore.OldId);
         SavedState saved = SavedState.OfMember(folder, context.Get(AcceptTailLoss), isIdle: true);
-        long undecided = Math.Max(0, saved.Last.Value - saved.Committed.Value);
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
             $"""
             This starts a new group for namespace {name}, with the data in {folder}.
               It has {saved.Machine.ZnodeCount} znodes, up to zxid 0x{saved.Last.Value:x}. Later writes are lost.
               Its last entry has term {saved.LastTerm.Value}. Use the survivor with the highest term, then zxid.
-              Its last {undecided} entries may or may not have been acknowledged. They are kept.
+              Its last {saved.Undecided} entries may or may not have been acknowledged. They are kept.
               All sessions expire, and their {saved.Machine.EphemeralCount} ephemeral znodes are deleted.
             """));
         foreach (string note in saved.Notes)
@@ -172,23 +171,5 @@ internal static class RecoverCommand
         await (context.Get(Yes)
             ? IntoNamespace.SendAsync(restore, saved.Machine, aboveZxid: 0)
             : Console.Error.WriteLineAsync("coord: nothing was changed. Add --yes to do it."));
-    }
-
-    private static string Describe(Survivor survivor, string target)
-    {
-        string others = string.Join(", ", survivor.Others);
-        return string.Create(
-            CultureInfo.InvariantCulture,
-            $"""
-            This starts a new group of member {survivor.Id} alone, in {target}, with the data in {survivor.Path}.
-              It has {survivor.ZnodeCount} znodes, up to zxid 0x{survivor.LastZxid:x}. Later writes are lost.
-              Its last entry has term {survivor.LastTerm.Value}. Use the survivor with the highest term, then zxid.
-              Its last {survivor.Undecided} entries may or may not have been acknowledged. They are kept.
-              The new group continues at zxid 0x{survivor.Zxid:x}, above all that clients have seen.
-              All sessions expire, and their {survivor.EphemeralCount} ephemeral znodes are deleted.
-              The members {others} are removed, and their ids can never be used again.
-            Never start the old members again with their old data, nor this one with {survivor.Path}. A majority of them
-            would continue as the old group, beside the new one.
-            """);
     }
 }

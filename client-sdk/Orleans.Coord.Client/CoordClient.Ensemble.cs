@@ -53,11 +53,11 @@ public sealed partial class CoordClient
     /// <exception cref="CoordException">The caller lacks permission, or the server does not support this.</exception>
     internal Task<T> SendAdminAsync<TOperation, T>(TOperation operation, CancellationToken cancellationToken)
         where TOperation : struct, IOperation<T> =>
-        _calls.SendOrThrowAsync<TOperation, T>(operation, ConfigurationPath, cancellationToken);
+        SendOrThrowAsync<TOperation, T>(operation, ConfigurationPath, cancellationToken);
 
     private static string? Join<T>(IEnumerable<T>? items) => items is null ? null : string.Join(',', items);
 
     private async Task<CoordEnsemble> ReconfigAsync(ReconfigOperation change, CancellationToken cancellationToken) =>
-        CoordEnsemble.Parse(await _calls.SendOrThrowAsync<ReconfigOperation, ZnodeData>(
+        CoordEnsemble.Parse(await SendOrThrowAsync<ReconfigOperation, ZnodeData>(
             change, ConfigurationPath, cancellationToken).ConfigureAwait(false));
 }

@@ -11,8 +11,7 @@ public sealed partial class CoordClient
     {
         CoordResult<ZnodeData> result = await ReadAsync<GetOperation, ZnodeData>(
             new(_root.ToServer(path)), mode, cancellationToken).ConfigureAwait(false);
-        Calls.ThrowUnlessOk(result.Code, path);
-        return result.Value!;
+        return result.OrThrow(path).Value!;
     }
 
     /// <inheritdoc/>
@@ -24,8 +23,7 @@ public sealed partial class CoordClient
     {
         CoordResult<ZnodeData> result = await ReadAsync<GetOperation, ZnodeData>(
             new(_root.ToServer(path)), mode, cancellationToken).ConfigureAwait(false);
-        Calls.ThrowUnless(result.Code, path, CoordErrorCode.NoNode);
-        return result.Value;
+        return result.OrThrow(path, CoordErrorCode.NoNode).Value;
     }
 
     /// <inheritdoc/>
@@ -37,8 +35,7 @@ public sealed partial class CoordClient
     {
         CoordResult<Stat> result = await ReadAsync<ExistsOperation, Stat>(
             new(_root.ToServer(path)), mode, cancellationToken).ConfigureAwait(false);
-        Calls.ThrowUnless(result.Code, path, CoordErrorCode.NoNode);
-        return result.Succeeded ? result.Value : null;
+        return result.OrThrow(path, CoordErrorCode.NoNode).Succeeded ? result.Value : null;
     }
 
     /// <inheritdoc/>
@@ -51,8 +48,7 @@ public sealed partial class CoordClient
     {
         CoordResult<ZnodeChildren> result = await ReadAsync<ChildrenOperation, ZnodeChildren>(
             new(_root.ToServer(path)), mode, cancellationToken).ConfigureAwait(false);
-        Calls.ThrowUnlessOk(result.Code, path);
-        return result.Value!;
+        return result.OrThrow(path).Value!;
     }
 
     /// <inheritdoc/>
@@ -65,8 +61,7 @@ public sealed partial class CoordClient
     {
         CoordResult<ZnodeChildren> result = await ReadAsync<ChildrenOperation, ZnodeChildren>(
             new(_root.ToServer(path)), mode, cancellationToken).ConfigureAwait(false);
-        Calls.ThrowUnless(result.Code, path, CoordErrorCode.NoNode);
-        return result.Value;
+        return result.OrThrow(path, CoordErrorCode.NoNode).Value;
     }
 
     /// <inheritdoc/>
@@ -76,7 +71,7 @@ public sealed partial class CoordClient
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(limit);
         try
         {
-            return await _calls.SendOrThrowAsync<PageOperation, ZnodeChildrenPage>(
+            return await SendOrThrowAsync<PageOperation, ZnodeChildrenPage>(
                 new(_root.ToServer(path), after ?? "", limit), path, cancellationToken).ConfigureAwait(false);
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.Unimplemented)
@@ -87,29 +82,29 @@ public sealed partial class CoordClient
 
     /// <inheritdoc/>
     public Task<ZnodeAcl> GetAclAsync(string path, CancellationToken cancellationToken = default) =>
-        _calls.SendOrThrowAsync<GetAclOperation, ZnodeAcl>(new(_root.ToServer(path)), path, cancellationToken);
+        SendOrThrowAsync<GetAclOperation, ZnodeAcl>(new(_root.ToServer(path)), path, cancellationToken);
 
     /// <inheritdoc/>
     public Task SyncAsync(string path = "/", CancellationToken cancellationToken = default) =>
-        _calls.SendOrThrowAsync<SyncOperation, Nothing>(
+        SendOrThrowAsync<SyncOperation, Nothing>(
             new(_root.ToServer(path), OnLoss.Repeat), path, cancellationToken);
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<string>> GetEphemeralsAsync(
         string prefix = "/", CancellationToken cancellationToken = default)
     {
-        string[] paths = await _calls.SendOrThrowAsync<EphemeralsOperation, string[]>(
+        string[] paths = await SendOrThrowAsync<EphemeralsOperation, string[]>(
             new(_root.ToServer(prefix)), prefix, cancellationToken).ConfigureAwait(false);
         return [.. paths.Where(_root.Contains).Select(_root.ToClient)];
     }
 
     /// <inheritdoc/>
     public Task<int> CountDescendantsAsync(string path, CancellationToken cancellationToken = default) =>
-        _calls.SendOrThrowAsync<DescendantsOperation, int>(new(_root.ToServer(path)), path, cancellationToken);
+        SendOrThrowAsync<DescendantsOperation, int>(new(_root.ToServer(path)), path, cancellationToken);
 
     /// <inheritdoc/>
     public async Task<IReadOnlyList<CoordIdentity>> WhoAmIAsync(CancellationToken cancellationToken = default) =>
-        await _calls.SendOrThrowAsync<WhoAmIOperation, CoordIdentity[]>(default, null, cancellationToken)
+        await SendOrThrowAsync<WhoAmIOperation, CoordIdentity[]>(default, null, cancellationToken)
             .ConfigureAwait(false);
 
     /// <inheritdoc/>
@@ -118,7 +113,7 @@ public sealed partial class CoordClient
     private Task<CoordResult<T>> ReadAsync<TOperation, T>(
         TOperation operation, ReadMode mode, CancellationToken cancellationToken)
         where TOperation : struct, IOperation<T> =>
-        _calls.SendRequestAsync(
+        SendRequestAsync(
             new Request<TOperation, T>(operation) { IsLinearizable = mode == ReadMode.Linearizable },
             cancellationToken);
 }

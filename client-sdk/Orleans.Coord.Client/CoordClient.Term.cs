@@ -8,9 +8,9 @@ public sealed partial class CoordClient
     /// </summary>
     internal async Task<long> GetTermAsync(CancellationToken cancellationToken)
     {
-        CoordResult<ZnodeData> about = await _calls.SendAsync<GetOperation, ZnodeData>(
+        CoordResult<ZnodeData> about = await SendAsync<GetOperation, ZnodeData>(
             new(default(DiscoveryOperation).Path), cancellationToken).ConfigureAwait(false);
-        Calls.ThrowUnless(about.Code, default(DiscoveryOperation).Path, CoordErrorCode.NoNode);
+        about.OrThrow(default(DiscoveryOperation).Path, CoordErrorCode.NoNode);
         // ZooKeeper has no such znode. Its zxids begin with the leader's epoch.
         return about.Succeeded ? about.Value.Stat.Version : LastZxid >> 32;
     }

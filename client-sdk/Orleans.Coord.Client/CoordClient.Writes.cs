@@ -15,7 +15,7 @@ public sealed partial class CoordClient
         CancellationToken cancellationToken = default)
     {
         CreateOperation create = CreateOperation.New(_session.Options, _root, path, data, mode, acl, ttl);
-        return await _calls.SendOrThrowAsync<CreateOperation, CreatedZnode>(create, path, cancellationToken)
+        return await SendOrThrowAsync<CreateOperation, CreatedZnode>(create, path, cancellationToken)
             .ConfigureAwait(false);
     }
 
@@ -30,13 +30,8 @@ public sealed partial class CoordClient
     {
         CreateOperation create = CreateOperation.New(_session.Options, _root, path, data, mode, acl, ttl);
         CoordResult<CreatedZnode> result =
-            await _calls.SendAsync<CreateOperation, CreatedZnode>(create, cancellationToken).ConfigureAwait(false);
-        if (result.Code is not (CoordErrorCode.NodeExists or CoordErrorCode.NoNode))
-        {
-            Calls.ThrowUnlessOk(result.Code, path);
-        }
-
-        return result;
+            await SendAsync<CreateOperation, CreatedZnode>(create, cancellationToken).ConfigureAwait(false);
+        return result.OrThrow(path, CoordErrorCode.NodeExists, CoordErrorCode.NoNode);
     }
 
     /// <inheritdoc/>
@@ -45,7 +40,7 @@ public sealed partial class CoordClient
         ReadOnlyMemory<byte> data,
         int version = AnyVersion,
         CancellationToken cancellationToken = default) =>
-        _calls.SendOrThrowAsync<SetOperation, Stat>(new(_root.ToServer(path), data, version), path, cancellationToken);
+        SendOrThrowAsync<SetOperation, Stat>(new(_root.ToServer(path), data, version), path, cancellationToken);
 
     /// <inheritdoc/>
     public async Task<CoordResult<Stat>> TrySetAsync(
@@ -54,32 +49,23 @@ public sealed partial class CoordClient
         int version = AnyVersion,
         CancellationToken cancellationToken = default)
     {
-        CoordResult<Stat> result = await _calls.SendAsync<SetOperation, Stat>(
+        CoordResult<Stat> result = await SendAsync<SetOperation, Stat>(
             new(_root.ToServer(path), data, version), cancellationToken).ConfigureAwait(false);
-        if (result.Code is not (CoordErrorCode.NoNode or CoordErrorCode.BadVersion))
-        {
-            Calls.ThrowUnlessOk(result.Code, path);
-        }
-
-        return result;
+        return result.OrThrow(path, CoordErrorCode.NoNode, CoordErrorCode.BadVersion);
     }
 
     /// <inheritdoc/>
     public Task DeleteAsync(string path, int version = AnyVersion, CancellationToken cancellationToken = default) =>
-        _calls.SendOrThrowAsync<DeleteOperation, Nothing>(new(_root.ToServer(path), version), path, cancellationToken);
+        SendOrThrowAsync<DeleteOperation, Nothing>(new(_root.ToServer(path), version), path, cancellationToken);
 
     /// <inheritdoc/>
     public async Task<CoordResult> TryDeleteAsync(
         string path, int version = AnyVersion, CancellationToken cancellationToken = default)
     {
-        CoordResult<Nothing> result = await _calls.SendAsync<DeleteOperation, Nothing>(
+        CoordResult<Nothing> result = await SendAsync<DeleteOperation, Nothing>(
             new(_root.ToServer(path), version), cancellationToken).ConfigureAwait(false);
-        if (result.Code is not (CoordErrorCode.NoNode or CoordErrorCode.BadVersion or CoordErrorCode.NotEmpty))
-        {
-            Calls.ThrowUnlessOk(result.Code, path);
-        }
-
-        return new(result.Code);
+        return new(
+            result.OrThrow(path, CoordErrorCode.NoNode, CoordErrorCode.BadVersion, CoordErrorCode.NotEmpty).Code);
     }
 
     /// <inheritdoc/>
@@ -90,7 +76,7 @@ public sealed partial class CoordClient
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(acl);
-        return _calls.SendOrThrowAsync<SetAclOperation, Stat>(
+        return SendOrThrowAsync<SetAclOperation, Stat>(
             new(_root.ToServer(path), acl, aclVersion), path, cancellationToken);
     }
 
@@ -102,28 +88,23 @@ public sealed partial class CoordClient
         CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(acl);
-        CoordResult<Stat> result = await _calls.SendAsync<SetAclOperation, Stat>(
+        CoordResult<Stat> result = await SendAsync<SetAclOperation, Stat>(
             new(_root.ToServer(path), acl, aclVersion), cancellationToken).ConfigureAwait(false);
-        if (result.Code is not (CoordErrorCode.NoNode or CoordErrorCode.BadVersion))
-        {
-            Calls.ThrowUnlessOk(result.Code, path);
-        }
-
-        return result;
+        return result.OrThrow(path, CoordErrorCode.NoNode, CoordErrorCode.BadVersion);
     }
 
     /// <inheritdoc/>
     public Task EnsurePathAsync(
         string path, IReadOnlyList<Acl>? acl = null, CancellationToken cancellationToken = default) =>
-        new SubtreeCalls(_calls, this).EnsurePathAsync(path, acl, cancellationToken);
+        new SubtreeCalls(this).EnsurePathAsync(path, acl, cancellationToken);
 
     /// <inheritdoc/>
     public Task DeleteRecursiveAsync(string path, CancellationToken cancellationToken = default) =>
-        new SubtreeCalls(_calls, this).DeleteRecursiveAsync(path, cancellationToken);
+        new SubtreeCalls(this).DeleteRecursiveAsync(path, cancellationToken);
 
     /// <summary>Deletes a subtree, except for some subtrees whose parents cannot be deleted anyway.</summary>
     internal Task DeleteRecursiveAsync(string path, Func<string, bool> isSpared, CancellationToken cancellationToken) =>
-        new SubtreeCalls(_calls, this, isSpared).DeleteRecursiveAsync(path, cancellationToken);
+        new SubtreeCalls(this, isSpared).DeleteRecursiveAsync(path, cancellationToken);
 
     /// <inheritdoc/>
     public CoordTransaction CreateTransaction() => new SessionTransaction(_session, _root);

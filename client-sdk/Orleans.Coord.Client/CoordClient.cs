@@ -29,8 +29,6 @@ public sealed partial class CoordClient : ICoordClient
 
     private readonly Session _session;
     private readonly Chroot _root;
-    private readonly Calls _calls;
-    private readonly WatchCalls _watches;
 
     /// <summary>Creates a client that starts to connect at once. Calls wait until it is connected.</summary>
     /// <param name="options">The options. Later changes have no effect.</param>
@@ -55,11 +53,11 @@ public sealed partial class CoordClient : ICoordClient
     {
         _session = session;
         _root = root;
-        _calls = new Calls(session, root);
-        _watches = new WatchCalls(_calls);
     }
 
     internal Session Session => _session;
+
+    internal Chroot Root => _root;
 
     /// <inheritdoc/>
     public SessionState State => _session.StateNow;
@@ -181,8 +179,7 @@ public sealed partial class CoordClient : ICoordClient
                 }
             },
         };
-        CoordResult<Nothing> result = await _calls.SendRequestAsync(request, cancellationToken).ConfigureAwait(false);
-        Calls.ThrowUnlessOk(result.Code, null);
+        (await SendRequestAsync(request, cancellationToken).ConfigureAwait(false)).OrThrow(null);
     }
 
     /// <inheritdoc cref="ICoordClient.WithRoot(string)"/>
@@ -212,6 +209,27 @@ public sealed partial class CoordClient : ICoordClient
 
     /// <summary>Like <see cref="DisposeAsync"/>, but blocks the thread. Use it only where you cannot await.</summary>
     public void Dispose() => Blocking.Finish(DisposeAsync(), _session.Options.OperationTimeout);
+
+    /// <summary>Sends an operation. Its paths are the server's.</summary>
+    internal Task<CoordResult<T>> SendAsync<TOperation, T>(TOperation operation, CancellationToken cancellationToken)
+        where TOperation : struct, IOperation<T> =>
+        SendRequestAsync(new Request<TOperation, T>(operation), cancellationToken);
+
+    /// <summary>Sends a request. Errors name paths as the caller knows them.</summary>
+    private Task<CoordResult<T>> SendRequestAsync<TOperation, T>(
+        Request<TOperation, T> request, CancellationToken cancellationToken)
+        where TOperation : struct, IOperation<T>
+    {
+        request.Root = _root;
+        return _session.SendAsync(request, cancellationToken);
+    }
+
+    /// <summary>Sends an operation and returns its result.</summary>
+    /// <exception cref="CoordException">The server answered with an error.</exception>
+    private async Task<T> SendOrThrowAsync<TOperation, T>(
+        TOperation operation, string? path, CancellationToken cancellationToken)
+        where TOperation : struct, IOperation<T> =>
+        (await SendAsync<TOperation, T>(operation, cancellationToken).ConfigureAwait(false)).OrThrow(path).Value!;
 
     private static Session Begin(CoordClientOptions options, Task? after)
     {

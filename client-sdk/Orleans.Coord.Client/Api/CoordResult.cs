@@ -11,6 +11,20 @@ public readonly record struct CoordResult<T>(CoordErrorCode Code, T? Value)
     /// <summary>True when the call succeeded.</summary>
     [MemberNotNullWhen(true, nameof(Value))]
     public bool Succeeded => Code == CoordErrorCode.Ok;
+
+    /// <summary>Returns itself after a success or one of the expected codes, and throws for any other.</summary>
+    internal CoordResult<T> OrThrow(string? path, params ReadOnlySpan<CoordErrorCode> expected)
+    {
+        foreach (CoordErrorCode code in expected)
+        {
+            if (Code == code)
+            {
+                return this;
+            }
+        }
+
+        return Succeeded ? this : throw CoordException.For(Code, path);
+    }
 }
 
 /// <summary>The result of a <c>Try…</c> call without a value.</summary>

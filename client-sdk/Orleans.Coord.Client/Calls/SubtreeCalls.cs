@@ -1,10 +1,9 @@
 namespace Orleans.Coord.Client;
 
 /// <summary>Calls that concern a whole subtree, or all names of a path. Each makes many requests.</summary>
-/// <param name="calls">Sends the requests.</param>
 /// <param name="client">The client that was called.</param>
 /// <param name="isSpared">Whether a deletion leaves out a znode, as the client names it, with all below it.</param>
-internal sealed class SubtreeCalls(Calls calls, CoordClient client, Func<string, bool>? isSpared = null)
+internal sealed class SubtreeCalls(CoordClient client, Func<string, bool>? isSpared = null)
 {
     /// <summary>How many requests of one recursive call may be under way.</summary>
     private const int Batch = 256;
@@ -24,7 +23,7 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client, Func<string,
         // Starts at the far end, because most often only the last names are missing, or none. Uses the server's paths,
         // so that this client's root is created too.
         var missing = new Stack<string>();
-        string at = calls.Root.ToServer(path);
+        string at = client.Root.ToServer(path);
         while (at != "/" && !await ExistsOnServerAsync(at, cancellationToken).ConfigureAwait(false))
         {
             missing.Push(at);
@@ -34,12 +33,12 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client, Func<string,
         while (missing.TryPeek(out string? next))
         {
             var create = new CreateOperation(
-                next, default, acl ?? calls.Session.Options.DefaultAcl, CreateMode.Persistent, 0, calls.Root);
+                next, default, acl ?? client.Session.Options.DefaultAcl, CreateMode.Persistent, 0, client.Root);
             try
             {
-                CoordResult<CreatedZnode> created = await calls
+                CoordResult<CreatedZnode> created = await client
                     .SendAsync<CreateOperation, CreatedZnode>(create, cancellationToken).ConfigureAwait(false);
-                Calls.ThrowUnless(created.Code, calls.Root.ToClient(next), CoordErrorCode.NodeExists);
+                created.OrThrow(client.Root.ToClient(next), CoordErrorCode.NodeExists);
                 missing.Pop();
             }
             catch (OutcomeUnknownException)
@@ -69,15 +68,14 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client, Func<string,
     private async Task<bool> ExistsOnServerAsync(string serverPath, CancellationToken cancellationToken)
     {
         CoordResult<Stat> result =
-            await calls.SendAsync<ExistsOperation, Stat>(new(serverPath), cancellationToken).ConfigureAwait(false);
+            await client.SendAsync<ExistsOperation, Stat>(new(serverPath), cancellationToken).ConfigureAwait(false);
         if (result.Code == CoordErrorCode.NoAuth)
         {
             // Only a znode that exists can deny the right to read it. It may still let the caller create children.
             return true;
         }
 
-        Calls.ThrowUnless(result.Code, calls.Root.ToClient(serverPath), CoordErrorCode.NoNode);
-        return result.Succeeded;
+        return result.OrThrow(client.Root.ToClient(serverPath), CoordErrorCode.NoNode).Succeeded;
     }
 
     /// <summary>The znode and everything below it, parents before children, without ZooKeeper's own subtree.</summary>
@@ -99,7 +97,7 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client, Func<string,
             done += parents.Length;
         }
 
-        found.RemoveAll(p => p == "/" || IsSystem(calls.Root.ToServer(p)));
+        found.RemoveAll(p => p == "/" || IsSystem(client.Root.ToServer(p)));
         return found;
     }
 
@@ -121,24 +119,24 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client, Func<string,
     // Returns false if it finds nothing. The server leaves out the znodes that this client may not read.
     private async Task<bool> TryEmptyAsync(string parent, CancellationToken cancellationToken)
     {
-        var first = new FirstPathsOperation(calls.Root.ToServer(parent), Batch);
+        var first = new FirstPathsOperation(client.Root.ToServer(parent), Batch);
         bool hasFound = false;
         while (true)
         {
             CoordResult<string[]> result =
-                await calls.SendAsync<FirstPathsOperation, string[]>(first, cancellationToken).ConfigureAwait(false);
+                await client.SendAsync<FirstPathsOperation, string[]>(first, cancellationToken).ConfigureAwait(false);
             if (result.Code == CoordErrorCode.BadArguments && first.Limit > 1)
             {
                 first = first with { Limit = first.Limit / 2 };
                 continue;
             }
 
-            Calls.ThrowUnless(result.Code, parent, CoordErrorCode.NoNode);
+            result.OrThrow(parent, CoordErrorCode.NoNode);
             List<string> paths =
             [
                 .. (result.Value ?? [])
                     .Where(static path => !IsSystem(path))
-                    .Select(calls.Root.ToClient)
+                    .Select(client.Root.ToClient)
                     .Where(path => !Spares(parent, path)),
             ];
             if (paths.Count == 0)
@@ -162,7 +160,7 @@ internal sealed class SubtreeCalls(Calls calls, CoordClient client, Func<string,
     // A deletion that only descends into the server's or the cluster's own znodes leaves them out.
     private bool Spares(string named, string path)
     {
-        (string top, string below) = (calls.Root.ToServer(named), calls.Root.ToServer(path));
+        (string top, string below) = (client.Root.ToServer(named), client.Root.ToServer(path));
         return (top == "/" && $"{below}/".StartsWith("/zookeeper/", StringComparison.Ordinal))
             || (IsClusterData(below) && !IsClusterData(top)) || isSpared?.Invoke(path) == true;
     }

@@ -57,10 +57,9 @@ internal sealed class SubtreeCalls(CoordClient client, Func<string, bool>? isSpa
         {
             List<string> doomed = await ListSubtreeAsync(path, cancellationToken).ConfigureAwait(false);
             again = false;
-            for (int end = doomed.Count; end > 0; end -= Batch)
+            foreach (string[] some in Enumerable.Reverse(doomed).Chunk(Batch))
             {
-                int start = Math.Max(0, end - Batch);
-                again |= !await DeleteAllAsync(doomed, start, end, cancellationToken).ConfigureAwait(false);
+                again |= !await DeleteAllAsync(some, cancellationToken).ConfigureAwait(false);
             }
         }
     }
@@ -145,7 +144,7 @@ internal sealed class SubtreeCalls(CoordClient client, Func<string, bool>? isSpa
             }
 
             hasFound = true;
-            if (!await DeleteAllAsync(paths, 0, paths.Count, cancellationToken).ConfigureAwait(false))
+            if (!await DeleteAllAsync(Enumerable.Reverse(paths), cancellationToken).ConfigureAwait(false))
             {
                 await Task.WhenAll(paths.Select(path => DeleteRecursiveAsync(path, cancellationToken)))
                     .ConfigureAwait(false);
@@ -165,14 +164,9 @@ internal sealed class SubtreeCalls(CoordClient client, Func<string, bool>? isSpa
             || (IsClusterData(below) && !IsClusterData(top)) || isSpared?.Invoke(path) == true;
     }
 
-    private async Task<bool> DeleteAllAsync(List<string> paths, int start, int end, CancellationToken cancellationToken)
+    private async Task<bool> DeleteAllAsync(IEnumerable<string> paths, CancellationToken cancellationToken)
     {
-        var deletes = new List<Task<CoordResult>>(end - start);
-        for (int i = end - 1; i >= start; i--)
-        {
-            deletes.Add(client.TryDeleteAsync(paths[i], CoordClient.AnyVersion, cancellationToken));
-        }
-
+        Task<CoordResult>[] deletes = [.. paths.Select(path => client.TryDeleteAsync(path, cancellationToken))];
         bool all = true;
         foreach (Task<CoordResult> delete in deletes)
         {

@@ -76,25 +76,22 @@ internal static class Handshake
         transport.Write(writer.Written);
         while (true)
         {
-            byte[] frame = ReadFrame(transport);
-            if (TryReadAnswer(frame, xid, operation, out CoordResult<T> answer))
+            var reader = new JuteReader(ReadFrame(transport));
+            int answered = reader.ReadInt();
+            reader.ReadLong();
+            var code = (CoordErrorCode)reader.ReadInt();
+            T? value = answered == xid && code == CoordErrorCode.Ok ? operation.Read(ref reader) : default;
+            if (reader.Failed)
             {
-                return answer;
+                throw new IOException("The server's answer is not valid");
+            }
+
+            // Any other frame is a watch event.
+            if (answered == xid)
+            {
+                return new(code, value);
             }
         }
-    }
-
-    // False for a watch event.
-    private static bool TryReadAnswer<TOperation, T>(
-        byte[] frame, int xid, TOperation operation, out CoordResult<T> answer)
-        where TOperation : struct, IOperation<T>
-    {
-        var reader = new JuteReader(frame);
-        int answered = reader.ReadInt();
-        reader.ReadLong();
-        var code = (CoordErrorCode)reader.ReadInt();
-        answer = new(code, answered == xid && code == CoordErrorCode.Ok ? operation.Read(ref reader) : default);
-        return reader.Failed ? throw new IOException("The server's answer is not valid") : answered == xid;
     }
 
     private static byte[] ReadFrame(Transport transport)

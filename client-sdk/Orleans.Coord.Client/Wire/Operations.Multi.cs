@@ -128,8 +128,7 @@ internal readonly record struct MultiReadOperation(IReadOnlyList<ReadStep> Steps
         foreach (ReadStep step in Steps)
         {
             MultiHeader.Write(writer, step.Code, done: false);
-            writer.WriteString(step.ServerPath);
-            writer.WriteBool(false);
+            WatchedPathRequest.Write(writer, step.ServerPath, watch: false);
         }
 
         MultiHeader.Write(writer, OpCode.Error, done: true);

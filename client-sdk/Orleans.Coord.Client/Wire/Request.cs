@@ -224,14 +224,13 @@ internal sealed class Request<TOperation, T>(TOperation operation) : Request
 
     public override void Fail(Exception error)
     {
-        // Reading the exception marks it as observed, if nobody awaits the request.
-        _source.TrySetException(ForCaller(error));
-        _ = _source.Task.Exception;
+        GiveUp(ForCaller(error));
         End();
     }
 
     public override void GiveUp(Exception error)
     {
+        // Reading the exception marks it as observed, if nobody awaits the request.
         _source.TrySetException(error);
         _ = _source.Task.Exception;
     }

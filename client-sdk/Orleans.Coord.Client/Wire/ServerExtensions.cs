@@ -58,11 +58,7 @@ internal readonly record struct DiscoveryOperation : IOperation<Discovery>
     // Each connection asks for itself, because it may lead to another server.
     public OnLoss OnLoss => OnLoss.Drop;
 
-    public void Write(JuteWriter writer, bool watch)
-    {
-        writer.WriteString(Path);
-        writer.WriteBool(false);
-    }
+    public void Write(JuteWriter writer, bool watch) => WatchedPathRequest.Write(writer, Path, watch: false);
 
     public Discovery Read(ref JuteReader reader)
     {

@@ -9,10 +9,8 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
     private readonly Sessions _sessions;
     private readonly CoordLockOptions _options;
     private readonly Refusals _refusals;
-    private readonly CancellationTokenSource _stop = new();
     private readonly CallerContext _caller = new();
-    private readonly Task _run;
-    private int _disposed;
+    private readonly BackgroundLoop _loop;
     private volatile TaskCompletionSource<CoordHandle> _leads = NewSource();
 
     private CoordLeaderLatch(
@@ -25,7 +23,7 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
         _options = CoordLockOptions.ForCandidate(candidate, layout) with { HasPlace = _refusals.Accepted };
         // Set before the latch runs, so that they miss no event.
         (Elected, Lost) = (elected, lost);
-        _run = Background.RunAsync(RunAsync);
+        _loop = new(StandAsync);
     }
 
     /// <summary>
@@ -57,7 +55,7 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
     /// Completes when it no longer stands for election. It fails with the reason, unless the latch was disposed. Once a
     /// server has accepted the candidate, refusals do not end the latch. It logs them and tries again.
     /// </summary>
-    public Task Completion => _run;
+    public Task Completion => _loop.Completion;
 
     /// <summary>Starts to stand for election.</summary>
     /// <param name="source">The sessions to use, one after the other.</param>
@@ -95,60 +93,38 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
     public async Task<CoordHandle> WaitAsync(CancellationToken cancellationToken = default)
     {
         Task<CoordHandle> term = _leads.Task;
-        await (await Task.WhenAny(term, _run).WaitAsync(cancellationToken).ConfigureAwait(false))
-            .ConfigureAwait(false);
+        await _loop.WaitForAsync(term, cancellationToken).ConfigureAwait(false);
         ObjectDisposedException.ThrowIf(!term.IsCompletedSuccessfully, this);
         return await term.ConfigureAwait(false);
     }
 
     /// <summary>Resigns if it leads, and no longer stands for election.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        if (Interlocked.Exchange(ref _disposed, 1) != 0)
-        {
-            return;
-        }
-
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _stop.Dispose();
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     private static TaskCompletionSource<CoordHandle> NewSource() =>
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private async Task RunAsync()
+    private async Task StandAsync(CancellationToken stop)
     {
-        while (!_stop.IsCancellationRequested)
-        {
-            if (await CampaignAsync().ConfigureAwait(false) is { } leadership)
-            {
-                await LeadAsync(leadership).ConfigureAwait(false);
-            }
-        }
-    }
-
-    private async Task<CoordHandle?> CampaignAsync()
-    {
+        CoordHandle? leadership;
         try
         {
-            return await WaitingLine.TryHoldAsync(
-                _sessions, Path, _options, LockPart.Leader, Timeout.InfiniteTimeSpan, _stop.Token)
-                .ConfigureAwait(false);
+            leadership = await WaitingLine.TryHoldAsync(
+                _sessions, Path, _options, LockPart.Leader, Timeout.InfiniteTimeSpan, stop).ConfigureAwait(false);
         }
         catch (CoordException e) when (_refusals.MayPass(e))
         {
-            await _refusals.PauseAsync(e, _stop.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (_stop.IsCancellationRequested)
-        {
-            // Disposed.
+            await _refusals.PauseAsync(e, stop).ConfigureAwait(false);
+            return;
         }
 
-        return null;
+        if (leadership is not null)
+        {
+            await LeadAsync(leadership, stop).ConfigureAwait(false);
+        }
     }
 
-    private async Task LeadAsync(CoordHandle leadership)
+    private async Task LeadAsync(CoordHandle leadership, CancellationToken stop)
     {
         try
         {
@@ -157,7 +133,7 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
             try
             {
                 await _caller.InvokeAsync(() => Elected?.Invoke(this, EventArgs.Empty)).ConfigureAwait(false);
-                await Task.Delay(Timeout.Infinite, lost).WaitAsync(_stop.Token)
+                await Task.Delay(Timeout.Infinite, lost).WaitAsync(stop)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             finally
@@ -168,11 +144,11 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
         }
         finally
         {
-            await ResignAsync((HeldZnode)leadership).ConfigureAwait(false);
+            await ResignAsync((HeldZnode)leadership, stop).ConfigureAwait(false);
         }
     }
 
-    private async Task ResignAsync(HeldZnode leadership)
+    private async Task ResignAsync(HeldZnode leadership, CancellationToken stop)
     {
         CoordException? refusal = leadership.Refusal;
         try
@@ -187,7 +163,7 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
 
         if (refusal is not null)
         {
-            await _refusals.PauseAsync(refusal, _stop.Token).ConfigureAwait(false);
+            await _refusals.PauseAsync(refusal, stop).ConfigureAwait(false);
         }
     }
 }

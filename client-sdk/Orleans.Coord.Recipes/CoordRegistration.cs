@@ -8,15 +8,13 @@ public sealed class CoordRegistration : ICoordRegistration
 {
     private readonly CoordDataSource _source;
     private readonly Refusals _refusals;
-    private readonly CancellationTokenSource _stop = new();
     private readonly string _parent;
     private readonly string _name;
-    private readonly Task _run;
+    private readonly BackgroundLoop _loop;
     private readonly Lock _gate = new();
     private Task _lastWrite = Task.CompletedTask;
     private Task? _waitingWrite;
     private volatile byte[] _data;
-    private int _disposed;
     private volatile TaskCompletionSource<CoordHandle> _present = NewSource();
 
     private CoordRegistration(CoordDataSource source, string path, ReadOnlyMemory<byte> data)
@@ -27,7 +25,7 @@ public sealed class CoordRegistration : ICoordRegistration
         _data = data.ToArray();
         _refusals = new Refusals(source, path);
         Path = path;
-        _run = Background.RunAsync(RunAsync);
+        _loop = new(RegisterAsync);
     }
 
     /// <summary>The znode.</summary>
@@ -40,7 +38,7 @@ public sealed class CoordRegistration : ICoordRegistration
     /// Fails with the reason if the servers have never accepted the znode and the caller must fix the cause. After
     /// other refusals, which it logs, it tries again.
     /// </summary>
-    public Task Completion => _run;
+    public Task Completion => _loop.Completion;
 
     /// <summary>Creates a znode and keeps it in existence. Returns at once.</summary>
     /// <param name="source">Where the sessions come from.</param>
@@ -107,65 +105,45 @@ public sealed class CoordRegistration : ICoordRegistration
             catch (CoordException e) when (e is SessionLostException || e.Code == CoordErrorCode.NoNode)
             {
                 // The next znode may still have been created with the old data.
-                await Task.WhenAny(Task.Delay(Timeout.Infinite, lost), _run).ConfigureAwait(false);
+                await Task.WhenAny(Task.Delay(Timeout.Infinite, lost), _loop.Completion).ConfigureAwait(false);
             }
         }
     }
 
     /// <summary>Deletes the znode and no longer keeps it alive.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        if (Interlocked.Exchange(ref _disposed, 1) != 0)
-        {
-            return;
-        }
-
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        // Cancels waiting calls.
-        _present.TrySetCanceled(CancellationToken.None);
-        _stop.Dispose();
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     private async Task<CoordHandle> HandleAsync(CancellationToken cancellationToken)
     {
-        ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed) != 0, this);
+        ObjectDisposedException.ThrowIf(_loop.IsDisposed, this);
         Task<CoordHandle> present = _present.Task;
-        await (await Task.WhenAny(present, _run).WaitAsync(cancellationToken).ConfigureAwait(false))
-            .ConfigureAwait(false);
-        ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed) != 0, this);
+        await _loop.WaitForAsync(present, cancellationToken).ConfigureAwait(false);
+        ObjectDisposedException.ThrowIf(_loop.IsDisposed, this);
         return await present.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     private static TaskCompletionSource<CoordHandle> NewSource() =>
         new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private async Task RunAsync()
+    private async Task RegisterAsync(CancellationToken stop)
     {
-        while (!_stop.IsCancellationRequested)
+        try
         {
-            try
-            {
-                await FollowAsync().ConfigureAwait(false);
-            }
-            catch (CoordException e) when (_refusals.MayPass(e))
-            {
-                await _refusals.PauseAsync(e, _stop.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (_stop.IsCancellationRequested)
-            {
-                // Disposed.
-            }
+            await FollowAsync(stop).ConfigureAwait(false);
+        }
+        catch (CoordException e) when (_refusals.MayPass(e))
+        {
+            await _refusals.PauseAsync(e, stop).ConfigureAwait(false);
         }
     }
 
-    private async Task FollowAsync()
+    private async Task FollowAsync(CancellationToken stop)
     {
-        await foreach (ICoordClient client in _source.WatchAsync(_stop.Token).ConfigureAwait(false))
+        await foreach (ICoordClient client in _source.WatchAsync(stop).ConfigureAwait(false))
         {
             try
             {
-                await KeepAsync(client).ConfigureAwait(false);
+                await KeepAsync(client, stop).ConfigureAwait(false);
             }
             catch (Exception e) when (e is SessionLostException or ObjectDisposedException)
             {
@@ -174,22 +152,22 @@ public sealed class CoordRegistration : ICoordRegistration
         }
     }
 
-    private async Task KeepAsync(ICoordClient client)
+    private async Task KeepAsync(ICoordClient client, CancellationToken stop)
     {
         var group = new CoordGroup(client, _parent) { PathMode = CreateMode.Persistent };
         while (true)
         {
-            CoordHandle handle = await group.JoinAsync(_name, _data, null, _stop.Token).ConfigureAwait(false);
+            CoordHandle handle = await group.JoinAsync(_name, _data, null, stop).ConfigureAwait(false);
             await using (handle.ConfigureAwait(false))
             {
                 _refusals.Accepted();
                 _present.TrySetResult(handle);
                 try
                 {
-                    await Task.Delay(Timeout.Infinite, handle.HandleLostToken).WaitAsync(_stop.Token)
+                    await Task.Delay(Timeout.Infinite, handle.HandleLostToken).WaitAsync(stop)
                         .ConfigureAwait(false);
                 }
-                catch (OperationCanceledException) when (!_stop.IsCancellationRequested)
+                catch (OperationCanceledException) when (!stop.IsCancellationRequested)
                 {
                     _present = NewSource();
                     if (((HeldZnode)handle).Refusal is { } refusal)

@@ -13,11 +13,9 @@ public sealed class CoordTreeCache : ICoordTreeCache
     private readonly Sessions _sessions;
     private readonly Refusals? _refusals;
     private readonly int _maxZnodes;
-    private readonly CancellationTokenSource _stop = new();
     private readonly Lock _gate = new();
     private readonly TaskCompletionSource _filled = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Task _run;
-    private int _disposed;
+    private readonly BackgroundLoop _loop;
     private ImmutableSortedDictionary<string, ZnodeData> _znodes =
         ImmutableSortedDictionary.Create<string, ZnodeData>(StringComparer.Ordinal);
 
@@ -29,7 +27,7 @@ public sealed class CoordTreeCache : ICoordTreeCache
         _refusals = refusals;
         _maxZnodes = maxZnodes;
         Path = path;
-        _run = Background.RunAsync(RunAsync);
+        _loop = new(FollowAsync);
     }
 
     /// <summary>The root of the subtree.</summary>
@@ -47,7 +45,7 @@ public sealed class CoordTreeCache : ICoordTreeCache
     /// read. From then on the content is out of date. Neither ends a cache of a data source: it logs refusals and tries
     /// again.
     /// </summary>
-    public Task Completion => _run;
+    public Task Completion => _loop.Completion;
 
     /// <summary>Reads the subtree and follows it from then on.</summary>
     /// <param name="client">The session to read with.</param>
@@ -112,9 +110,9 @@ public sealed class CoordTreeCache : ICoordTreeCache
             }
 
             yield return now;
-            Task first = await Task.WhenAny(changed, _run).WaitAsync(cancellationToken).ConfigureAwait(false);
+            Task first = await Task.WhenAny(changed, Completion).WaitAsync(cancellationToken).ConfigureAwait(false);
             await first.ConfigureAwait(false);
-            if (first == _run)
+            if (first == Completion)
             {
                 yield break;
             }
@@ -122,17 +120,7 @@ public sealed class CoordTreeCache : ICoordTreeCache
     }
 
     /// <summary>Stops following the subtree. The content stays as it is.</summary>
-    public async ValueTask DisposeAsync()
-    {
-        if (Interlocked.Exchange(ref _disposed, 1) != 0)
-        {
-            return;
-        }
-
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _stop.Dispose();
-    }
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
 
     private static async Task<CoordTreeCache> StartAsync(
         Sessions sessions, Refusals? refusals, string path, int maxZnodes, CancellationToken cancellationToken)
@@ -142,7 +130,7 @@ public sealed class CoordTreeCache : ICoordTreeCache
         var cache = new CoordTreeCache(sessions, refusals, path, maxZnodes);
         try
         {
-            Task filled = Task.WhenAny(cache._filled.Task, cache._run).Unwrap();
+            Task filled = Task.WhenAny(cache._filled.Task, cache.Completion).Unwrap();
             await sessions.InTimeAsync(path, filled, cancellationToken).ConfigureAwait(false);
             return cache;
         }
@@ -153,33 +141,20 @@ public sealed class CoordTreeCache : ICoordTreeCache
         }
     }
 
-    private async Task RunAsync()
+    private async Task FollowAsync(CancellationToken stop)
     {
-        while (!_stop.IsCancellationRequested)
+        try
         {
-            try
+            await foreach (ImmutableSortedDictionary<string, ZnodeData> next in _sessions.StreamAsync(
+                client => new SubtreeStates(client, Path, _maxZnodes).ReadAsync(stop), stop).ConfigureAwait(false))
             {
-                await FollowAsync().ConfigureAwait(false);
-            }
-            catch (CoordException e) when (_filled.Task.IsCompletedSuccessfully && _refusals is not null)
-            {
-                await _refusals.PauseAsync(e, _stop.Token).ConfigureAwait(false);
-            }
-            catch (OperationCanceledException) when (_stop.IsCancellationRequested)
-            {
-                // Disposed.
+                _refusals?.Accepted();
+                Publish(next);
             }
         }
-    }
-
-    private async Task FollowAsync()
-    {
-        await foreach (ImmutableSortedDictionary<string, ZnodeData> next in _sessions.StreamAsync(
-            client => new SubtreeStates(client, Path, _maxZnodes).ReadAsync(_stop.Token), _stop.Token)
-            .ConfigureAwait(false))
+        catch (CoordException e) when (_filled.Task.IsCompletedSuccessfully && _refusals is not null)
         {
-            _refusals?.Accepted();
-            Publish(next);
+            await _refusals.PauseAsync(e, stop).ConfigureAwait(false);
         }
     }
 

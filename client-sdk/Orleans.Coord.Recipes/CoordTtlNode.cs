@@ -13,11 +13,9 @@ public sealed class CoordTtlNode : ICoordTtlNode
     private readonly Sessions _sessions;
     private readonly TimeProvider _time;
     private readonly Refusals _refusals;
-    private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource _present = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly Task _run;
+    private readonly BackgroundLoop _loop;
     private volatile byte[] _data;
-    private int _disposed;
 
     private CoordTtlNode(CoordDataSource source, string path, TimeSpan timeToLive, ReadOnlyMemory<byte> data)
     {
@@ -27,7 +25,7 @@ public sealed class CoordTtlNode : ICoordTtlNode
         _data = data.ToArray();
         Path = path;
         TimeToLive = timeToLive;
-        _run = Background.RunAsync(RunAsync);
+        _loop = new(KeepAliveAsync);
     }
 
     /// <summary>The znode.</summary>
@@ -40,7 +38,7 @@ public sealed class CoordTtlNode : ICoordTtlNode
     /// Completes when the znode is no longer kept alive. It fails with the reason, for instance missing permission or a
     /// ZooKeeper without extended types, unless this object was disposed.
     /// </summary>
-    public Task Completion => _run;
+    public Task Completion => _loop.Completion;
 
     /// <summary>Creates a znode and keeps it alive. Returns at once.</summary>
     /// <param name="source">Where the sessions come from.</param>
@@ -64,8 +62,7 @@ public sealed class CoordTtlNode : ICoordTtlNode
     /// <exception cref="ObjectDisposedException">It was disposed.</exception>
     public async Task WaitAsync(CancellationToken cancellationToken = default)
     {
-        await (await Task.WhenAny(_present.Task, _run).WaitAsync(cancellationToken).ConfigureAwait(false))
-            .ConfigureAwait(false);
+        await _loop.WaitForAsync(_present.Task, cancellationToken).ConfigureAwait(false);
         ObjectDisposedException.ThrowIf(!_present.Task.IsCompletedSuccessfully, this);
     }
 
@@ -76,7 +73,7 @@ public sealed class CoordTtlNode : ICoordTtlNode
     /// <exception cref="CoordException">The server refuses it, or no server is available.</exception>
     public async Task SetAsync(ReadOnlyMemory<byte> data, CancellationToken cancellationToken = default)
     {
-        ObjectDisposedException.ThrowIf(Volatile.Read(ref _disposed) != 0, this);
+        ObjectDisposedException.ThrowIf(_loop.IsDisposed, this);
         _data = data.ToArray();
         await WriteAsync(cancellationToken).ConfigureAwait(false);
     }
@@ -93,41 +90,23 @@ public sealed class CoordTtlNode : ICoordTtlNode
     /// <summary>
     /// Stops writing. The znode stays for its time to live. To delete it at once, use <see cref="DeleteAsync"/>.
     /// </summary>
-    public async ValueTask DisposeAsync()
+    public ValueTask DisposeAsync() => _loop.DisposeAsync();
+
+    private async Task KeepAliveAsync(CancellationToken stop)
     {
-        if (Interlocked.Exchange(ref _disposed, 1) != 0)
+        try
         {
-            return;
+            await WriteAsync(stop).ConfigureAwait(false);
+            _refusals.Accepted();
+            _present.TrySetResult();
+        }
+        catch (CoordException e) when (_refusals.MayPass(e))
+        {
+            // The next round tries again.
+            _refusals.Log(e);
         }
 
-        await _stop.CancelAsync().ConfigureAwait(false);
-        await _run.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        _stop.Dispose();
-    }
-
-    private async Task RunAsync()
-    {
-        while (!_stop.IsCancellationRequested)
-        {
-            try
-            {
-                await WriteAsync(_stop.Token).ConfigureAwait(false);
-                _refusals.Accepted();
-                _present.TrySetResult();
-            }
-            catch (CoordException e) when (_refusals.MayPass(e))
-            {
-                // The next round tries again.
-                _refusals.Log(e);
-            }
-            catch (OperationCanceledException) when (_stop.IsCancellationRequested)
-            {
-                return;
-            }
-
-            await Task.Delay(TimeToLive / WritesPerLife, _time, _stop.Token)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
+        await Task.Delay(TimeToLive / WritesPerLife, _time, stop).ConfigureAwait(false);
     }
 
     private Task<bool> WriteAsync(CancellationToken cancellationToken) =>

@@ -43,7 +43,7 @@ public sealed class CoordConcurrencyLimiter : RateLimiter
 
     /// <summary>Always refuses. A lease takes a round trip, so use <c>AcquireAsync</c>.</summary>
     /// <param name="permitCount">0 or 1.</param>
-    protected override RateLimitLease AttemptAcquireCore(int permitCount) => new Lease(null, null);
+    protected override RateLimitLease AttemptAcquireCore(int permitCount) => new Lease(acquired: false);
 
     /// <summary>Takes a lease. If none is granted in time, the result says so.</summary>
     /// <param name="permitCount">1, or 0, which is always granted.</param>
@@ -57,7 +57,7 @@ public sealed class CoordConcurrencyLimiter : RateLimiter
         ArgumentOutOfRangeException.ThrowIfGreaterThan(permitCount, 1);
         if (permitCount == 0)
         {
-            return new Lease(this, null);
+            return new Lease(acquired: true);
         }
 
         _idle.BeginUse();
@@ -66,13 +66,14 @@ public sealed class CoordConcurrencyLimiter : RateLimiter
         {
             CoordHandle? handle = await _semaphore.TryAcquireAsync(_wait, cancellationToken).ConfigureAwait(false);
             Interlocked.Increment(ref handle is null ? ref _refused : ref _granted);
-            if (handle is not null)
+            if (handle is null)
             {
-                Interlocked.Increment(ref _held);
-                _idle.BeginUse();
+                return new Lease(acquired: false);
             }
 
-            return new Lease(handle is null ? null : this, handle);
+            Interlocked.Increment(ref _held);
+            _idle.BeginUse();
+            return new Lease(acquired: true, release: () => GiveBack(handle));
         }
         finally
         {
@@ -81,43 +82,12 @@ public sealed class CoordConcurrencyLimiter : RateLimiter
         }
     }
 
-    private sealed class Lease(CoordConcurrencyLimiter? granted, CoordHandle? handle) : RateLimitLease
+    // Nobody needs to wait for the answer: the place is free once the server has the delete. If that fails, the server
+    // deletes the znode with the session at the latest.
+    private void GiveBack(CoordHandle handle)
     {
-        private CoordHandle? _handle = handle;
-
-        public override bool IsAcquired => granted is not null;
-
-        public override IEnumerable<string> MetadataNames => [];
-
-        public override bool TryGetMetadata(string metadataName, out object? metadata)
-        {
-            metadata = null;
-            return false;
-        }
-
-        // Nobody needs to wait for the answer: the place is free once the server has the delete.
-        protected override void Dispose(bool disposing)
-        {
-            if (Interlocked.Exchange(ref _handle, null) is { } held)
-            {
-                Interlocked.Decrement(ref granted!._held);
-                granted._idle.EndUse();
-                _ = GiveBackAsync(held);
-            }
-
-            base.Dispose(disposing);
-        }
-
-        private static async Task GiveBackAsync(CoordHandle held)
-        {
-            try
-            {
-                await held.DisposeAsync().ConfigureAwait(false);
-            }
-            catch (CoordException)
-            {
-                // The server deletes it with the session at the latest.
-            }
-        }
+        Interlocked.Decrement(ref _held);
+        _idle.EndUse();
+        handle.DisposeAsync().AsTask().Forget();
     }
 }

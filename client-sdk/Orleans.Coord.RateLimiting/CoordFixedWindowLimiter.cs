@@ -63,7 +63,7 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
 
     /// <summary>Always refuses. A lease takes a round trip, so use <c>AcquireAsync</c>.</summary>
     /// <param name="permitCount">How many permits.</param>
-    protected override RateLimitLease AttemptAcquireCore(int permitCount) => new Lease(false, null);
+    protected override RateLimitLease AttemptAcquireCore(int permitCount) => new Lease(acquired: false);
 
     /// <summary>
     /// Takes permits of this window. If there are too few, the result says when the next window begins.
@@ -93,12 +93,12 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
         if (retryAfter is not null)
         {
             Interlocked.Increment(ref _refused);
-            return new Lease(false, retryAfter);
+            return new Lease(acquired: false, retryAfter);
         }
 
         Interlocked.Exchange(ref _left, left);
         Interlocked.Increment(ref _granted);
-        return new Lease(true, null);
+        return new Lease(acquired: true);
     }
 
     /// <summary>Deletes the znode in the background, once its window is over.</summary>
@@ -183,18 +183,4 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
 
     /// <summary>When this process first saw a write of the znode.</summary>
     private sealed record Sighting(long Zxid, long Timestamp);
-
-    private sealed class Lease(bool acquired, TimeSpan? retryAfter) : RateLimitLease
-    {
-        public override bool IsAcquired => acquired;
-
-        public override IEnumerable<string> MetadataNames =>
-            retryAfter is null ? [] : [MetadataName.RetryAfter.Name];
-
-        public override bool TryGetMetadata(string metadataName, out object? metadata)
-        {
-            metadata = metadataName == MetadataName.RetryAfter.Name ? retryAfter : null;
-            return metadata is not null;
-        }
-    }
 }

@@ -70,29 +70,22 @@ internal static class WorkKeys
     {
         string path = $"{folder}/{NameOf(key)}";
         SemaphoreSlim gate = Gates.GetValue(client.Session, static _ => new(ConcurrentAdds));
-        await gate.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
+        using Semaphores.Place place = await gate.EnterAsync(cancellationToken).ConfigureAwait(false);
+        if (await client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false)
+            is not null)
         {
-            if (await client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false)
-                is not null)
-            {
-                return false;
-            }
-
-            Stat? keys = await client.ExistsAsync(folder, cancellationToken).ConfigureAwait(false);
-            if (keys?.NumChildren >= MaxKeys)
-            {
-                throw new CoordException(
-                    CoordErrorCode.QuotaExceeded, folder,
-                    $"The key was not added, because {folder} has {MaxKeys} keys, which is the limit for one class. "
-                    + "Remove keys, or let each key do the work of several.");
-            }
-
-            return await create(path).ConfigureAwait(false);
+            return false;
         }
-        finally
+
+        Stat? keys = await client.ExistsAsync(folder, cancellationToken).ConfigureAwait(false);
+        if (keys?.NumChildren >= MaxKeys)
         {
-            gate.Release();
+            throw new CoordException(
+                CoordErrorCode.QuotaExceeded, folder,
+                $"The key was not added, because {folder} has {MaxKeys} keys, which is the limit for one class. "
+                + "Remove keys, or let each key do the work of several.");
         }
+
+        return await create(path).ConfigureAwait(false);
     }
 }

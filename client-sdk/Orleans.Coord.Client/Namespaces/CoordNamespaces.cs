@@ -270,15 +270,8 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     private async Task<T> InTurnAsync<T>(
         SemaphoreSlim turn, Func<CoordClient, CancellationToken, Task<T>> work, CancellationToken cancellationToken)
     {
-        await turn.WaitAsync(cancellationToken).ConfigureAwait(false);
-        try
-        {
-            return await InSessionAsync(work, cancellationToken).ConfigureAwait(false);
-        }
-        finally
-        {
-            turn.Release();
-        }
+        using Semaphores.Place place = await turn.EnterAsync(cancellationToken).ConfigureAwait(false);
+        return await InSessionAsync(work, cancellationToken).ConfigureAwait(false);
     }
 
     // Each call has a session of its own. So a request that it leaves behind ends with it, and blocks nobody.

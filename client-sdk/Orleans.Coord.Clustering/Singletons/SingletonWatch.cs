@@ -156,26 +156,19 @@ internal sealed class SingletonWatch(SingletonClass kind, string key)
             return null;
         }
 
-        await kind.Reads.WaitAsync(stop).ConfigureAwait(false);
-        try
+        using Semaphores.Place place = await kind.Reads.EnterAsync(stop).ConfigureAwait(false);
+        CoordClient client = await _keeper.Source.WaitForConnectedAsync(stop).ConfigureAwait(false);
+        Watched<ZnodeChildren?> line =
+            await client.ListAndWatchAsync(_keeper.Paths.LockOf(kind.Name, key), stop).ConfigureAwait(false);
+        if (line.Changed != _lockChanged)
         {
-            CoordClient client = await _keeper.Source.WaitForConnectedAsync(stop).ConfigureAwait(false);
-            Watched<ZnodeChildren?> line =
-                await client.ListAndWatchAsync(_keeper.Paths.LockOf(kind.Name, key), stop).ConfigureAwait(false);
-            if (line.Changed != _lockChanged)
-            {
-                (_lockChanged, _freeSince) = (line.Changed, null);
-                line.Changed.Forget();
-                _ = line.Changed.ContinueWith(_ => Signal(), TaskScheduler.Default);
-            }
+            (_lockChanged, _freeSince) = (line.Changed, null);
+            line.Changed.Forget();
+            _ = line.Changed.ContinueWith(_ => Signal(), TaskScheduler.Default);
+        }
 
-            _isTaken = Contender.AllOf(line.Value?.Names ?? []).Count > 0;
-            return _freeSince = _isTaken ? null : _freeSince ?? _clock.GetTimestamp();
-        }
-        finally
-        {
-            kind.Reads.Release();
-        }
+        _isTaken = Contender.AllOf(line.Value?.Names ?? []).Count > 0;
+        return _freeSince = _isTaken ? null : _freeSince ?? _clock.GetTimestamp();
     }
 
     // Keys come and go without end, so their watches must not stay.
@@ -189,22 +182,15 @@ internal sealed class SingletonWatch(SingletonClass kind, string key)
 
     private async Task<TimeSpan> StartAsync(CancellationToken stop)
     {
-        await kind.Starts.WaitAsync(stop).ConfigureAwait(false);
-        try
+        using Semaphores.Place place = await kind.Starts.EnterAsync(stop).ConfigureAwait(false);
+        if (!_signal.Task.IsCompleted && !await TryWakeAsync(_keeper.Silo, stop).ConfigureAwait(false))
         {
-            if (!_signal.Task.IsCompleted && !await TryWakeAsync(_keeper.Silo, stop).ConfigureAwait(false))
-            {
-                // The failed start keeps its place for a moment. So many keys that fail make few calls.
-                await Task.Delay(Retry, _clock, stop).ConfigureAwait(false);
-                return TimeSpan.Zero;
-            }
+            // The failed start keeps its place for a moment. So many keys that fail make few calls.
+            await Task.Delay(Retry, _clock, stop).ConfigureAwait(false);
+            return TimeSpan.Zero;
+        }
 
-            return Retry;
-        }
-        finally
-        {
-            kind.Starts.Release();
-        }
+        return Retry;
     }
 
     private async Task<TimeSpan> HandOverAsync(SingletonTerm term, string chosen, CancellationToken stop)
@@ -220,30 +206,23 @@ internal sealed class SingletonWatch(SingletonClass kind, string key)
             return stay;
         }
 
-        await kind.Moves.WaitAsync(stop).ConfigureAwait(false);
-        try
+        using Semaphores.Place place = await kind.Moves.EnterAsync(stop).ConfigureAwait(false);
+        if (_signal.Task.IsCompleted)
         {
-            if (_signal.Task.IsCompleted)
-            {
-                return TimeSpan.Zero;
-            }
-
-            // A grain leaves only when its calls have ended. One that takes long must not hold up the other moves.
-            term.MoveTo(chosen);
-            await term.Ended.WaitAsync(CallPatience, _clock, stop)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (term.Ended.IsCompleted && !await TryWakeAsync(chosen, stop).ConfigureAwait(false))
-            {
-                // The chosen silo cannot run it, so this one does again.
-                await TryWakeAsync(_keeper.Silo, stop).ConfigureAwait(false);
-            }
-
             return TimeSpan.Zero;
         }
-        finally
+
+        // A grain leaves only when its calls have ended. One that takes long must not hold up the other moves.
+        term.MoveTo(chosen);
+        await term.Ended.WaitAsync(CallPatience, _clock, stop)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (term.Ended.IsCompleted && !await TryWakeAsync(chosen, stop).ConfigureAwait(false))
         {
-            kind.Moves.Release();
+            // The chosen silo cannot run it, so this one does again.
+            await TryWakeAsync(_keeper.Silo, stop).ConfigureAwait(false);
         }
+
+        return TimeSpan.Zero;
     }
 
     private async Task<bool> TryWakeAsync(string silo, CancellationToken stop)

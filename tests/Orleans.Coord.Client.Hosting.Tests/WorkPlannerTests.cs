@@ -5,12 +5,12 @@ namespace Orleans.Coord.Client.Hosting.Tests;
 
 public sealed class WorkPlannerTests : WithOneServer
 {
-    private static readonly WorkKind Pollers = new("poller", "/keys");
+    private static readonly Kind Pollers = new("poller", "/keys");
 
     [Fact]
     public async Task Hosts_share_the_keys_and_the_fixed_work_of_the_kinds_that_they_have()
     {
-        WorkKind[] common = [.. Enumerable.Range(0, 6).Select(static number => new WorkKind($"fixed\n{number}"))];
+        Kind[] common = [.. Enumerable.Range(0, 6).Select(static number => new Kind($"fixed\n{number}"))];
         await using Host old = new(Source, "old", common);
         await using Host ann = new(Source, "ann", [.. common, Pollers]);
         await using (Host bob = new(Source, "bob", [.. common, Pollers]))
@@ -72,18 +72,22 @@ public sealed class WorkPlannerTests : WithOneServer
     private Task<bool> AddAsync(string key) => WorkKeys.AddAsync(
         Other, "/keys", key, async path => (await Other.TryCreateAsync(path)).Succeeded, CancellationToken.None);
 
+    private sealed record Kind(string Name, string? KeysPath = null);
+
     private sealed class Host : IAsyncDisposable
     {
-        private readonly ConcurrentDictionary<WorkKind, int> _own = new();
+        private readonly ConcurrentDictionary<Kind, int> _own = new();
         private readonly CancellationTokenSource _stop = new();
         private readonly Task _run;
 
-        public Host(CoordDataSource source, string name, WorkKind[] kinds)
+        public Host(CoordDataSource source, string name, Kind[] kinds)
         {
-            Planner = new(source, "/hosts", name, kinds, NullLogger.Instance);
-            _run = Planner.RunAsync(
-                (kind, plan) => _own[kind] = plan.Values.Count(order => order is [var first, ..] && first == name),
-                _stop.Token);
+            Planner = new(source, "/hosts", name, [.. kinds.Select(Counted)], NullLogger.Instance);
+            _run = Planner.RunAsync(_stop.Token);
+
+            WorkKind Counted(Kind kind) => new(
+                kind.Name, kind.KeysPath,
+                plan => _own[kind] = plan.Values.Count(order => order is [var first, ..] && first == name));
         }
 
         public WorkPlanner Planner { get; }

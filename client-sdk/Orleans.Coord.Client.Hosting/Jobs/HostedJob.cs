@@ -162,9 +162,7 @@ internal sealed class HostedJob
     private async Task ClaimNameAsync(CoordClient client, CancellationToken cancellationToken)
     {
         string record = Path + "/application";
-
-        // The host's ApplicationName is the same by default, but Orleans' test cluster gives each silo another.
-        string application = Options.Application ?? AppDomain.CurrentDomain.FriendlyName;
+        string application = Options.Application ?? WorkOwner.Program;
         if (Options.Application is null
             && await client.ExistsAsync(record, cancellationToken).ConfigureAwait(false) is null)
         {

@@ -26,8 +26,7 @@ internal sealed record JobHost(IServiceProvider Services, CancellationToken Stop
     public ILogger LogOf(Type type) => Services.GetService<ILoggerFactory>()?.CreateLogger(type) ?? NullLogger.Instance;
 
     /// <summary>Spreads the jobs of one client, and their keys, over the hosts.</summary>
-    public WorkPlanner PlannerOf(CoordDataSource source, IEnumerable<AddedJob> jobs) => new(
-        source.UsingReserve(ReserveLevel.Cluster, JobState.HostsPath), JobState.HostsPath, Id,
-        [.. jobs.Select(static job => new WorkKind(job.Name, job.Cron is null ? JobState.KeysOf(job.Name) : null))],
+    public WorkPlanner PlannerOf(CoordDataSource source, IEnumerable<WorkKind> jobs) => new(
+        source.UsingReserve(ReserveLevel.Cluster, JobState.HostsPath), JobState.HostsPath, Id, [.. jobs],
         LogOf(typeof(JobService)));
 }

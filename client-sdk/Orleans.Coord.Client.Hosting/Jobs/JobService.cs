@@ -21,7 +21,7 @@ internal sealed class JobService : BackgroundService, IHostedLifecycleService
     private readonly CancellationTokenSource _stopped = new();
     private readonly HostStop _hostStop = new();
     private readonly IHostApplicationLifetime _lifetime;
-    private readonly List<(WorkPlanner Planner, Dictionary<string, HostedJob> Jobs)> _byClient = [];
+    private readonly List<WorkPlanner> _planners = [];
     private Task _tooLate = Task.CompletedTask;
     private int _unchecked;
 
@@ -34,8 +34,10 @@ internal sealed class JobService : BackgroundService, IHostedLifecycleService
             services.GetServices<AddedJob>().GroupBy(static job => job.Options.ClientKey))
         {
             CoordDataSource source = added.First().SourceIn(services);
-            WorkPlanner planner = host.PlannerOf(source, added);
             Dictionary<string, HostedJob> jobs = [];
+            WorkPlanner planner = host.PlannerOf(source, added.Select(job => new WorkKind(
+                job.Name, job.Cron is null ? JobState.KeysOf(job.Name) : null,
+                plan => jobs[job.Name].Runner.Follow(plan))));
             foreach (AddedJob job in added)
             {
                 if (!jobs.TryAdd(job.Name, new(job, source, planner, host)))
@@ -44,14 +46,14 @@ internal sealed class JobService : BackgroundService, IHostedLifecycleService
                 }
             }
 
-            _byClient.Add((planner, jobs));
+            _planners.Add(planner);
+            Jobs = [.. Jobs, .. jobs.Values];
         }
 
-        Jobs = [.. _byClient.SelectMany(static client => client.Jobs.Values)];
         _unchecked = Jobs.Count;
     }
 
-    public IReadOnlyList<HostedJob> Jobs { get; }
+    public IReadOnlyList<HostedJob> Jobs { get; } = [];
 
     public Task StartingAsync(CancellationToken cancellationToken) => _hostStop.StartingAsync(cancellationToken);
 
@@ -84,8 +86,8 @@ internal sealed class JobService : BackgroundService, IHostedLifecycleService
             stoppingToken.Register(() => _ = TokenThreads.CancelAsync(_stopping, _stopped));
         await Task.WhenAll([
             .. Jobs.Select(job => UntilStopAsync(RunAsync(job))),
-            .. Jobs.Select(job => UntilStopAsync(JobTelemetry.ReportAsync(job, _started.Task))),
-            .. _byClient.Select(client => UntilStopAsync(PlanAsync(client.Planner, client.Jobs))),
+            .. Jobs.Select(job => UntilStopAsync(AfterStartAsync(stop => JobTelemetry.ReportAsync(job, stop)))),
+            .. _planners.Select(planner => UntilStopAsync(AfterStartAsync(planner.RunAsync))),
         ]).ConfigureAwait(false);
     }
 
@@ -124,14 +126,12 @@ internal sealed class JobService : BackgroundService, IHostedLifecycleService
             _checked.TrySetResult();
         }
 
-        await _started.Task.WaitAsync(_stopping.Token).ConfigureAwait(false);
-        await job.Runner.RunAsync(_stopping.Token).ConfigureAwait(false);
+        await AfterStartAsync(job.Runner.RunAsync).ConfigureAwait(false);
     }
 
-    private async Task PlanAsync(WorkPlanner planner, Dictionary<string, HostedJob> jobs)
+    private async Task AfterStartAsync(Func<CancellationToken, Task> run)
     {
         await _started.Task.WaitAsync(_stopping.Token).ConfigureAwait(false);
-        await planner.RunAsync((kind, plan) => jobs[kind.Name].Runner.Follow(plan), _stopping.Token)
-            .ConfigureAwait(false);
+        await run(_stopping.Token).ConfigureAwait(false);
     }
 }

@@ -17,10 +17,8 @@ internal static class JobTelemetry
 
     // The jobs of all hosts in this process, with the last status that was read of those without keys.
     private static readonly ConcurrentDictionary<HostedJob, CoordJobStatus?> Jobs = new();
-    private static readonly ActivitySource Source = new(CoordClient.TelemetryName);
-    private static readonly Meter Meter = new(CoordClient.TelemetryName);
 
-    private static readonly Histogram<double> Duration = Meter.CreateHistogram<double>(
+    private static readonly Histogram<double> Duration = Telemetry.Meter.CreateHistogram<double>(
         "coord.job.run.duration", "s", "Duration of the runs of jobs", tags: null,
         Histograms.Buckets([0.01, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 14_400]));
 
@@ -37,7 +35,7 @@ internal static class JobTelemetry
     public static Activity? Begin(CoordJobRun run)
     {
         Activity.Current = null;
-        return Source.StartActivity($"job {run.Name}")
+        return Telemetry.Source.StartActivity($"job {run.Name}")
             ?.SetTag(NameTag, run.Name).SetTag("coord.job.key", run.Key)
             .SetTag("coord.job.scheduled_for", run.ScheduledFor.ToString("O"))
             .SetTag("coord.job.attempt", run.Attempt).SetTag("coord.job.requested_by", run.RequestedBy);
@@ -56,10 +54,8 @@ internal static class JobTelemetry
     }
 
     /// <summary>Reports a job from the application's start until its stop.</summary>
-    public static async Task ReportAsync(HostedJob job, Task started)
+    public static async Task ReportAsync(HostedJob job, CancellationToken stopping)
     {
-        CancellationToken stopping = job.Host.Stopping;
-        await started.WaitAsync(stopping).ConfigureAwait(false);
         Jobs[job] = null;
         try
         {
@@ -81,7 +77,7 @@ internal static class JobTelemetry
     private static ObservableGauge<int> Gauge(
         string metric, string description, Func<CoordJobStatus, bool> holds, bool countsFaults = false)
     {
-        return Meter.CreateObservableGauge(metric, Observe, unit: null, description);
+        return Telemetry.Meter.CreateObservableGauge(metric, Observe, unit: null, description);
 
         IEnumerable<Measurement<int>> Observe()
         {

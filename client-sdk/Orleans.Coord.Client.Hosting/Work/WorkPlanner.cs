@@ -6,7 +6,11 @@ namespace Orleans.Coord.Client.Hosting;
 /// <summary>Work that a host can do.</summary>
 /// <param name="Name">Its name, the same on all hosts that have it.</param>
 /// <param name="KeysPath">The parent of its keys; null for fixed work, whose only key is the empty one.</param>
-internal sealed record WorkKind(string Name, string? KeysPath = null);
+/// <param name="Follow">
+/// Gets its keys, each with its hosts, the chosen one first. It gets no keys while this host is not in the list. It is
+/// called for one plan at a time, and must not block.
+/// </param>
+internal sealed record WorkKind(string Name, string? KeysPath, Action<IReadOnlyDictionary<string, string[]>> Follow);
 
 /// <summary>
 /// Tells a host which keys are its own. It puts the host into a list in the tree, with the names of its kinds of work.
@@ -49,18 +53,13 @@ internal sealed partial class WorkPlanner(
         .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(Uri.UnescapeDataString);
 
     /// <summary>Plans until it is stopped, with one session after the other. Then this host has left.</summary>
-    /// <param name="planned">
-    /// Gets a kind's keys, each with its hosts, the chosen one first. It gets no keys while this host is not in the
-    /// list. It is called for one plan at a time, and must not block.
-    /// </param>
-    /// <param name="stop">Ends it.</param>
-    public async Task RunAsync(Action<WorkKind, IReadOnlyDictionary<string, string[]>> planned, CancellationToken stop)
+    public async Task RunAsync(CancellationToken stop)
     {
         while (!stop.IsCancellationRequested && !source.IsDisposed)
         {
             try
             {
-                await FollowAsync(await source.WaitForConnectedAsync(stop).ConfigureAwait(false), planned, stop)
+                await FollowAsync(await source.WaitForConnectedAsync(stop).ConfigureAwait(false), stop)
                     .ConfigureAwait(false);
             }
             catch (Exception e) when (e is SessionLostException or OperationCanceledException)
@@ -74,8 +73,7 @@ internal sealed partial class WorkPlanner(
         }
     }
 
-    private async Task FollowAsync(
-        CoordClient client, Action<WorkKind, IReadOnlyDictionary<string, string[]>> planned, CancellationToken stop)
+    private async Task FollowAsync(CoordClient client, CancellationToken stop)
     {
         var hosts = new CoordGroup(client, hostsPath) { NeedsOwners = true, PathMode = CreateMode.Persistent };
         byte[] names = Encoding.UTF8.GetBytes(
@@ -86,20 +84,19 @@ internal sealed partial class WorkPlanner(
             using var end = CancellationTokenSource.CreateLinkedTokenSource(stop, membership.HandleLostToken);
             Task[] watches =
             [
-                FollowHostsAsync(hosts, planned, end.Token),
+                FollowHostsAsync(hosts, end.Token),
                 .. kinds.Where(static kind => kind.KeysPath is not null)
-                    .Select(kind => FollowKeysAsync(client, kind, planned, end.Token)),
+                    .Select(kind => FollowKeysAsync(client, kind, end.Token)),
             ];
             Task first = await Task.WhenAny(watches).ConfigureAwait(false);
             await end.CancelAsync().ConfigureAwait(false);
             await Task.WhenAll(watches).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            Forget(planned);
+            Forget();
             await (membership is HeldZnode { Refusal: { } refusal } ? throw refusal : first).ConfigureAwait(false);
         }
     }
 
-    private async Task FollowHostsAsync(
-        CoordGroup hosts, Action<WorkKind, IReadOnlyDictionary<string, string[]>> planned, CancellationToken end)
+    private async Task FollowHostsAsync(CoordGroup hosts, CancellationToken end)
     {
         await foreach (IReadOnlyList<GroupMember> members in hosts.WatchMembersAsync(end).ConfigureAwait(false))
         {
@@ -108,10 +105,10 @@ internal sealed partial class WorkPlanner(
                 _faults.Remove(hostsPath);
                 _hosts = members.SelectMany(NamesOf, static (member, name) => (name, member.Id))
                     .ToLookup(static pair => pair.name, static pair => pair.Id);
-                PlanFixed(_hosts, planned);
+                PlanFixed(_hosts);
                 foreach ((WorkKind kind, string[] keys) in _keys)
                 {
-                    planned(kind, Assignment.Of(keys, _hosts[kind.Name]));
+                    kind.Follow(Assignment.Of(keys, _hosts[kind.Name]));
                 }
             }
         }
@@ -119,8 +116,7 @@ internal sealed partial class WorkPlanner(
 
     // Fixed work is spread as a whole, or else each would be alone in its assignment. Hosts of other applications or
     // versions have other names, so the names that have the same hosts form one assignment.
-    private void PlanFixed(
-        ILookup<string, string> hosts, Action<WorkKind, IReadOnlyDictionary<string, string[]>> planned)
+    private void PlanFixed(ILookup<string, string> hosts)
     {
         foreach (IGrouping<string, WorkKind> alike in kinds.Where(static kind => kind.KeysPath is null)
             .GroupBy(kind => string.Join('/', hosts[kind.Name])))
@@ -129,15 +125,13 @@ internal sealed partial class WorkPlanner(
                 Assignment.Of(alike.Select(static kind => kind.Name), hosts[alike.First().Name]);
             foreach (WorkKind kind in alike)
             {
-                planned(kind, new Dictionary<string, string[]> { [""] = orders[kind.Name] });
+                kind.Follow(new Dictionary<string, string[]> { [""] = orders[kind.Name] });
             }
         }
     }
 
     // A list that cannot be read must not stop the other kinds.
-    private async Task FollowKeysAsync(
-        CoordClient client, WorkKind kind, Action<WorkKind, IReadOnlyDictionary<string, string[]>> planned,
-        CancellationToken end)
+    private async Task FollowKeysAsync(CoordClient client, WorkKind kind, CancellationToken end)
     {
         string path = kind.KeysPath!;
         while (true)
@@ -152,7 +146,7 @@ internal sealed partial class WorkPlanner(
                     _keys[kind] = keys;
                     if (_hosts is not null)
                     {
-                        planned(kind, Assignment.Of(keys, _hosts[kind.Name]));
+                        kind.Follow(Assignment.Of(keys, _hosts[kind.Name]));
                     }
                 }
 
@@ -167,7 +161,7 @@ internal sealed partial class WorkPlanner(
         }
     }
 
-    private void Forget(Action<WorkKind, IReadOnlyDictionary<string, string[]>> planned)
+    private void Forget()
     {
         lock (_gate)
         {
@@ -175,7 +169,7 @@ internal sealed partial class WorkPlanner(
             _keys.Clear();
             foreach (WorkKind kind in kinds)
             {
-                planned(kind, NoPlan);
+                kind.Follow(NoPlan);
             }
         }
     }

@@ -51,10 +51,10 @@ internal sealed class SingletonClass
     /// <summary>Bounds the singletons that pause because they move away.</summary>
     public SemaphoreSlim Moves { get; } = new(16);
 
-    /// <summary>What this silo offers for the class, each with its fixed key.</summary>
-    public IEnumerable<(WorkKind Kind, string? Key)> Kinds => _fixedSources is null
-        ? [(new(Name, Keeper.Paths.KeysOf(Name)), null)]
-        : _fixedSources.Keys.Select(key => (new WorkKind($"{Name}/{key}"), (string?)key));
+    /// <summary>What this silo offers for the class: all its keys, or each fixed one.</summary>
+    public IEnumerable<WorkKind> Kinds => _fixedSources is null
+        ? [new(Name, Keeper.Paths.KeysOf(Name), plan => Adopt(fixedKey: null, plan))]
+        : _fixedSources.Keys.Select(key => new WorkKind($"{Name}/{key}", KeysPath: null, plan => Adopt(key, plan)));
 
     public int KeyCount => _plan.Count;
 
@@ -95,7 +95,7 @@ internal sealed class SingletonClass
     }
 
     /// <summary>Takes a new plan, for one fixed key or for all keys.</summary>
-    public void Adopt(string? fixedKey, IReadOnlyDictionary<string, string[]> plan)
+    private void Adopt(string? fixedKey, IReadOnlyDictionary<string, string[]> plan)
     {
         lock (_gate)
         {

@@ -249,11 +249,8 @@ internal sealed class SingletonKeeper : ILifecycleParticipant<ISiloLifecycle>, I
         var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using CancellationTokenRegistration start = _lifetime.ApplicationStarted.Register(started.SetResult);
         await started.Task.WaitAsync(Stopping).ConfigureAwait(false);
-        Dictionary<WorkKind, (SingletonClass Class, string? Key)> kinds = _classes.Values
-            .SelectMany(static one => one.Kinds, static (one, kind) => (kind.Kind, Work: (one, kind.Key)))
-            .ToDictionary(static pair => pair.Kind, static pair => pair.Work);
+        WorkKind[] kinds = [.. _classes.Values.SelectMany(static one => one.Kinds)];
         CoordDataSource withReserve = Source.UsingReserve(ReserveLevel.Cluster, _hostsPath);
-        await new WorkPlanner(withReserve, _hostsPath, Silo, [.. kinds.Keys], Log)
-            .RunAsync((kind, plan) => kinds[kind].Class.Adopt(kinds[kind].Key, plan), Stopping).ConfigureAwait(false);
+        await new WorkPlanner(withReserve, _hostsPath, Silo, kinds, Log).RunAsync(Stopping).ConfigureAwait(false);
     }
 }

@@ -64,13 +64,8 @@ internal sealed partial class SiloPresence(
         {
             try
             {
-                await foreach (CoordClient client in clients.WatchAsync(_stop.Token).ConfigureAwait(false))
-                {
-                    while (true)
-                    {
-                        await WatchAsync(client).ConfigureAwait(false);
-                    }
-                }
+                CoordClient client = await clients.WaitForConnectedAsync(_stop.Token).ConfigureAwait(false);
+                await WatchAsync(client).ConfigureAwait(false);
             }
             catch (SessionLostException)
             {

@@ -39,27 +39,21 @@ public sealed class CoordSequence : ICoordSequence
     /// <param name="cancellationToken">Cancels the call. Nobody ever gets the number.</param>
     /// <exception cref="SessionLostException">The session has expired.</exception>
     public Task<long> NextAsync(CancellationToken cancellationToken = default) =>
-        _sessions.RunAsync(Path, NextAsync, cancellationToken);
+        // Whether a write without an answer has happened or not, nobody has got its number.
+        _sessions.RunAsync(
+            Path, (client, token) => client.InsistAsync(() => NextAsync(client, token)), cancellationToken);
 
     private async Task<long> NextAsync(ICoordClient client, CancellationToken cancellationToken)
     {
         while (true)
         {
-            try
+            CoordResult<Stat> set = await client.TrySetAsync(Path, default, cancellationToken).ConfigureAwait(false);
+            if (set.Succeeded)
             {
-                CoordResult<Stat> set = await client
-                    .TrySetAsync(Path, default, CoordClient.AnyVersion, cancellationToken).ConfigureAwait(false);
-                if (set.Succeeded)
-                {
-                    return set.Value.Mzxid;
-                }
+                return set.Value.Mzxid;
+            }
 
-                await client.EnsurePathAsync(Path, cancellationToken: cancellationToken).ConfigureAwait(false);
-            }
-            catch (CoordException e) when (client.ShouldRetry(e))
-            {
-                // Whether that write happened or not, nobody has got its number.
-            }
+            await client.EnsurePathAsync(Path, cancellationToken).ConfigureAwait(false);
         }
     }
 }

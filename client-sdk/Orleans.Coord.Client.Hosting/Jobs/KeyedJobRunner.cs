@@ -96,31 +96,35 @@ internal sealed class KeyedJobRunner(HostedJob job) : IJobRunner
         _isWatching = false;
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         Task watch = WatchAsync(client, end.Token);
+        Task? reading = null;
         try
         {
             Task woken = Task.CompletedTask;
             while (!watch.IsCompleted)
             {
                 stopping.ThrowIfCancellationRequested();
+                if (reading is { IsCompleted: true })
+                {
+                    await reading.ConfigureAwait(false);
+                    reading = null;
+                }
+
                 while (_news.Reader.TryRead(out Action? news))
                 {
                     news();
                 }
 
+                // A read waits for the session's earlier writes. Places that come free meanwhile are filled at once.
                 BeginDueKeys(client);
-                if (_isWatching && _stale.Count > 0)
-                {
-                    await RefreshAsync(client, stopping).ConfigureAwait(false);
-                    continue;
-                }
-
+                reading ??= _isWatching && _stale.Count > 0 ? RefreshAsync(client, end.Token) : null;
                 if (woken.IsCompleted)
                 {
                     woken = Task.WhenAny(_news.Reader.WaitToReadAsync(end.Token).AsTask(), watch);
                 }
 
                 DateTimeOffset? next = _isWatching && _freePlaces > 0 ? _agenda.Min?.TurnAt : null;
-                await JobRunner.SleepAsync(next, woken, job.Clock, stopping).ConfigureAwait(false);
+                Task change = reading is null ? woken : Task.WhenAny(woken, reading);
+                await JobRunner.SleepAsync(next, change, job.Clock, stopping).ConfigureAwait(false);
             }
 
             await watch.ConfigureAwait(false);
@@ -128,7 +132,7 @@ internal sealed class KeyedJobRunner(HostedJob job) : IJobRunner
         finally
         {
             await end.CancelAsync().ConfigureAwait(false);
-            await watch.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.WhenAll(watch, reading ?? watch).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }
 
@@ -172,21 +176,26 @@ internal sealed class KeyedJobRunner(HostedJob job) : IJobRunner
     private async Task RefreshAsync(CoordClient client, CancellationToken stopping)
     {
         Entry[] entries = [.. _stale.Take(KeysPerRead * ReadsTogether)];
+        _stale.ExceptWith(entries);
         IReadOnlyList<ReadResult>[] results = await Task.WhenAll(entries.Chunk(KeysPerRead).Select(some => some
             .Aggregate(client.CreateMultiRead(), (reads, entry) => reads.Get(JobState.PathOf(job.Path, entry.Key)))
             .ExecuteAsync(stopping))).ConfigureAwait(false);
-        _stale.ExceptWith(entries);
-        foreach ((Entry entry, ReadResult result) in entries.Zip(results.SelectMany(static some => some)))
+        Post(() =>
         {
-            Load(entry, result);
-            Schedule(entry);
-        }
+            foreach ((Entry entry, ReadResult result) in entries.Zip(results.SelectMany(static some => some)))
+            {
+                Load(entry, result);
+                Schedule(entry);
+            }
+        });
     }
 
     private void Load(Entry entry, ReadResult result)
     {
         ZnodeData? node = (result as DataResult)?.Node;
-        entry.IsWaiting = false;
+
+        // It may have changed again while it was read.
+        entry.IsWaiting = _stale.Contains(entry);
         if (node is null || node.Stat.Mzxid != entry.Stat.Mzxid)
         {
             (entry.Stat, entry.SeenAt, entry.Fault) = (node?.Stat ?? default, job.Clock.GetUtcNow(), null);
@@ -228,7 +237,7 @@ internal sealed class KeyedJobRunner(HostedJob job) : IJobRunner
         }
         else if (entry is { IsBusy: false, State: null, Hosts: [] })
         {
-            _keys.TryRemove(entry.Key, out _);
+            _keys.TryRemove(KeyValuePair.Create(entry.Key, entry));
             _stale.Remove(entry);
         }
     }

@@ -19,6 +19,10 @@ internal sealed partial class ApplicationStart(
     : IHostedLifecycleService
 {
     private readonly ILogger _logger = loggers.CreateLogger("Orleans.Coord.Storage");
+
+    // .NET takes long to compile Npgsql's first query. The host makes its silo right after this object, which takes as
+    // long, so the two run side by side. The query changes nothing, and PrepareAsync meets and reports the same errors.
+    private readonly Task _firstQuery = Task.Run(() => database.RunAsync(Tables.ExistAsync));
     private EnsembleKey? _key = plan.Key;
 
     /// <summary>Protects the port for the other replicas; null if it needs no key.</summary>
@@ -31,6 +35,7 @@ internal sealed partial class ApplicationStart(
 
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
+        _firstQuery.Ignore();
         try
         {
             ClusterOptions ids = services.GetRequiredService<IOptions<ClusterOptions>>().Value;
@@ -40,6 +45,8 @@ internal sealed partial class ApplicationStart(
                 throw OwnClustering();
             }
 
+            // The first query's connection is then the pool's only one, and PrepareAsync plans the commit on it.
+            await _firstQuery.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             await DatabaseWait.UntilItAnswersAsync(
                 () => PrepareAsync(table, cancellationToken).WaitAsync(cancellationToken), _logger, cancellationToken);
         }

@@ -43,6 +43,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     private volatile LogMemory _memory = LogMemory.None;
     private ApplicationStore? _store;
     private StoredRecord? _record;
+    private Task _firstFilterCheck = Task.CompletedTask;
     private Task? _firstAnswer;
     private long _unwantedEpoch;
 
@@ -128,7 +129,8 @@ internal sealed class OwnerSilo : IOwnerSilo
         store.Refused = error => _answered.TrySetException(error);
         try
         {
-            await CheckFiltersAsync(stop);
+            // A process's first grain call is slow, so the silo takes part in the log meanwhile.
+            _firstFilterCheck = CheckFiltersAsync(stop);
             WatchFiltersAsync(stop).Ignore();
             for (OwnershipStep step = Ownership.First; ;)
             {
@@ -176,6 +178,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         {
             await (_import is null ? Task.CompletedTask
                 : OwnerTerm.OnOwnThread(() => _import.RequireInLog(() => _store!.ReadFirstTree(stop))));
+            await _firstFilterCheck.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             _answered.TrySetResult();
         }
         catch (Exception e) when (e is StartupException or IOException)
@@ -208,6 +211,7 @@ internal sealed class OwnerSilo : IOwnerSilo
 
     private async Task WatchFiltersAsync(CancellationToken stop)
     {
+        await _firstFilterCheck;
         while (true)
         {
             await Task.Delay(_checkAgain, stop);

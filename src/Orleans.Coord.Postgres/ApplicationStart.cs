@@ -22,7 +22,8 @@ internal sealed partial class ApplicationStart(
 
     // .NET takes long to compile Npgsql's first query. The host makes its silo right after this object, which takes as
     // long, so the two run side by side. The query changes nothing, and PrepareAsync meets and reports the same errors.
-    private readonly Task _firstQuery = Task.Run(() => database.RunAsync(Tables.ExistAsync));
+    private readonly Task _firstQuery = Task.Run(async () =>
+        await ((Task)database.RunAsync(Tables.ExistAsync)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing));
     private EnsembleKey? _key = plan.Key;
 
     /// <summary>Protects the port for the other replicas; null if it needs no key.</summary>
@@ -35,7 +36,6 @@ internal sealed partial class ApplicationStart(
 
     public async Task StartingAsync(CancellationToken cancellationToken)
     {
-        _firstQuery.Ignore();
         try
         {
             ClusterOptions ids = services.GetRequiredService<IOptions<ClusterOptions>>().Value;
@@ -46,7 +46,7 @@ internal sealed partial class ApplicationStart(
             }
 
             // The first query's connection is then the pool's only one, and PrepareAsync plans the commit on it.
-            await _firstQuery.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await _firstQuery.WaitAsync(cancellationToken);
             await DatabaseWait.UntilItAnswersAsync(
                 () => PrepareAsync(table, cancellationToken).WaitAsync(cancellationToken), _logger, cancellationToken);
         }

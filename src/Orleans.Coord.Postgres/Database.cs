@@ -123,7 +123,7 @@ internal sealed class Database : IDisposable
 
         // The owner's pulse and the table of silos often need a connection at the same moment. If the pool shrank to
         // one, an idle replica would connect anew three times a minute.
-        (parts.Pooling, parts.MinPoolSize, parts.MaxPoolSize) = (true, 3, 16);
+        (parts.Pooling, parts.MinPoolSize, parts.MaxPoolSize) = (true, 2, 16);
         (parts.ConnectionIdleLifetime, parts.ConnectionPruningInterval) = (20, 10);
         parts.Enlist = false;
 

@@ -178,7 +178,9 @@ internal sealed class OwnerSilo : IOwnerSilo
         {
             await (_import is null ? Task.CompletedTask
                 : OwnerTerm.OnOwnThread(() => _import.RequireInLog(() => _store!.ReadFirstTree(stop))));
-            await _firstFilterCheck.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+            // A stop cancels that check, and so this task.
+            await _firstFilterCheck;
             _answered.TrySetResult();
         }
         catch (Exception e) when (e is StartupException or IOException)

@@ -83,7 +83,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
                 new AdminNamespaces(() => Namespaces(), front).Map(routes);
                 if (snapshots is not null)
                 {
-                    new AdminSnapshots(snapshots, options.AdminSnapshotInterval, counters.Snapshots).Map(routes);
+                    new AdminSnapshots(snapshots, options.AdminSnapshotInterval, counters).Map(routes);
                 }
             });
         if (options.AdminEndPoint is { } admin)
@@ -119,7 +119,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
     public IPEndPoint? AdminEndPoint => _admin?.EndPoint;
 
     /// <summary>What the gateway has counted since it was made.</summary>
-    public GatewayCounters Counters => _context.Counters;
+    internal GatewayCounters Counters => _context.Counters;
 
     /// <summary>How many clients are connected.</summary>
     public int Connections => _context.Connections.Count;

@@ -3,80 +3,38 @@ namespace Orleans.Coord.Tcp;
 /// <summary>
 /// What a transport has counted since it was made. Raised once for each batch, not for each envelope.
 /// </summary>
-public sealed class PeerCounters
+internal sealed class PeerCounters
 {
-    private long _sent;
-    private long _received;
-    private long _dropped;
-    private long _bytesSent;
-    private long _bytesReceived;
-    private long _writes;
-    private long _reads;
-    private long _heartbeats;
-    private long _refused;
-    private long _malformed;
-    private long _untrue;
-
     /// <summary>Envelopes handed to links.</summary>
-    public long EnvelopesSent => Volatile.Read(ref _sent);
+    public Tally EnvelopesSent { get; } = new();
 
     /// <summary>Envelopes received.</summary>
-    public long EnvelopesReceived => Volatile.Read(ref _received);
+    public Tally EnvelopesReceived { get; } = new();
 
     /// <summary>Envelopes dropped because the link was down or its queue was full.</summary>
-    public long EnvelopesDropped => Volatile.Read(ref _dropped);
+    public Tally EnvelopesDropped { get; } = new();
 
     /// <summary>Bytes written, framing included.</summary>
-    public long BytesSent => Volatile.Read(ref _bytesSent);
+    public Tally BytesSent { get; } = new();
 
     /// <summary>Bytes read, framing included.</summary>
-    public long BytesReceived => Volatile.Read(ref _bytesReceived);
+    public Tally BytesReceived { get; } = new();
 
     /// <summary>Writes that carried envelopes. Heartbeats are counted separately.</summary>
-    public long SocketWrites => Volatile.Read(ref _writes);
+    public Tally SocketWrites { get; } = new();
 
     /// <summary>Reads that returned bytes.</summary>
-    public long SocketReads => Volatile.Read(ref _reads);
+    public Tally SocketReads { get; } = new();
 
     /// <summary>Heartbeats sent on idle links.</summary>
-    public long HeartbeatsSent => Volatile.Read(ref _heartbeats);
+    public Tally HeartbeatsSent { get; } = new();
 
     /// <summary>Refused connections: wrong ensemble, member, incarnation or version.</summary>
-    public long ConnectionsRefused => Volatile.Read(ref _refused);
+    public Tally ConnectionsRefused { get; } = new();
 
     /// <summary>Connections closed because of bad bytes, or because nothing came in time.</summary>
-    public long ConnectionsMalformed => Volatile.Read(ref _malformed);
+    public Tally ConnectionsMalformed { get; } = new();
 
     /// <summary>Impossible messages from members. Each one closed its link.</summary>
-    public long MessagesUntrue => Volatile.Read(ref _untrue);
-
-    internal void AddSent(int envelopes) => Interlocked.Add(ref _sent, envelopes);
-
-    internal void AddDropped(int envelopes) => Interlocked.Add(ref _dropped, envelopes);
-
-    internal void AddWrite(int bytes)
-    {
-        Interlocked.Increment(ref _writes);
-        Interlocked.Add(ref _bytesSent, bytes);
-    }
-
-    internal void AddHeartbeat(int bytes)
-    {
-        Interlocked.Increment(ref _heartbeats);
-        Interlocked.Add(ref _bytesSent, bytes);
-    }
-
-    internal void AddRead(int bytes)
-    {
-        Interlocked.Increment(ref _reads);
-        Interlocked.Add(ref _bytesReceived, bytes);
-    }
-
-    internal void AddReceived(int envelopes) => Interlocked.Add(ref _received, envelopes);
-
-    internal void AddRefused() => Interlocked.Increment(ref _refused);
-
-    internal void AddMalformed() => Interlocked.Increment(ref _malformed);
-
-    internal void AddUntrue() => Interlocked.Increment(ref _untrue);
+    public Tally MessagesUntrue { get; } = new();
 }

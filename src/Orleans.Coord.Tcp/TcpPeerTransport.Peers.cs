@@ -84,7 +84,7 @@ public sealed partial class TcpPeerTransport
             int guests = _outgoing.Count(other => other.IsGuest);
             if (_linkOf[value] is null && guests >= _context.Options.MaxGuests)
             {
-                _context.Counters.AddRefused();
+                _context.Counters.ConnectionsRefused.Add();
                 PeerLog.TooManyGuests(_context.Logger, guests, hello.From);
                 _incoming!.Drop(hello.From);
                 return;

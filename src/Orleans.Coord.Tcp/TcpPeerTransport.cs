@@ -52,7 +52,7 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
     public IPEndPoint EndPoint => _endPoint ?? _context.Options.Listen;
 
     /// <summary>What the transport has counted since it was made.</summary>
-    public PeerCounters Counters => _context.Counters;
+    internal PeerCounters Counters => _context.Counters;
 
     internal int Connections => _incoming?.Connections ?? 0;
 
@@ -86,7 +86,7 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
         Invariant.Check(envelope.Length > 0);
         if (envelope.Length > _context.Options.MaxEnvelopeBytes)
         {
-            _context.Counters.AddDropped(1);
+            _context.Counters.EnvelopesDropped.Add();
             PeerLog.TooLarge(_context.Logger, envelope.Length, to, _context.Options.MaxEnvelopeBytes);
             _observer?.Unreachable(to);
         }
@@ -106,7 +106,7 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
     /// <inheritdoc/>
     public void Dropped(ReplicaId peer, string reason)
     {
-        _context.Counters.AddDropped(1);
+        _context.Counters.EnvelopesDropped.Add();
         PeerLog.NoRoom(_context.Logger, peer, reason);
     }
 
@@ -187,7 +187,7 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
 
     private void DropUnlinked(ReplicaId to)
     {
-        _context.Counters.AddDropped(1);
+        _context.Counters.EnvelopesDropped.Add();
         if (_listener is not null && !_isReported[to.Value])
         {
             _isReported[to.Value] = true;

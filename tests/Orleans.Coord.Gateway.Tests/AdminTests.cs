@@ -57,7 +57,7 @@ public sealed class AdminTests
             using var http = new HttpClient { BaseAddress = AddressOf(gateway) };
             Assert.Equal("ok\n", await http.GetStringAsync(new Uri("/livez", UriKind.Relative)));
             await Eventually.TrueAsync(() => gateway.Log.Has(117, "MaxAdminConnections"), "the log names the limit");
-            Assert.NotEqual(0, gateway.Server.Counters.ConnectionsOverLimit);
+            Assert.NotEqual(0, gateway.Server.Counters.ConnectionsOverLimit.Value);
         }
         finally
         {

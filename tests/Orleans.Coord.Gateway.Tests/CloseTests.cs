@@ -141,7 +141,7 @@ public sealed class CloseTests
             new GatewayOptions { CloseTimeout = TimeSpan.FromHours(1), DrainTimeout = TimeSpan.FromMilliseconds(50) });
         using TestClient client = await LeaveUnreadAsync(gateway);
         await Eventually.TrueAsync(() => gateway.Log.Has(OverLimitEvent, "its last replies"), "it is cut off");
-        Assert.Equal(1, gateway.Server.Counters.ConnectionsUnread);
+        Assert.Equal(1, gateway.Server.Counters.ConnectionsUnread.Value);
     }
 
     [LinuxFact]
@@ -152,7 +152,8 @@ public sealed class CloseTests
             new GatewayOptions { MaxConnections = 1, CloseTimeout = never, DrainTimeout = never });
         using TestClient client = await LeaveUnreadAsync(gateway);
         using TestClient next = await gateway.OpenAsync();
-        await Eventually.TrueAsync(() => gateway.Server.Counters.ConnectionsRefused == 1, "the next one is refused");
+        await Eventually.TrueAsync(
+            () => gateway.Server.Counters.ConnectionsRefused.Value == 1, "the next one is refused");
         Assert.Equal(20 + UnreadBytes, (await client.ReadToEndAsync()).Length);
     }
 

@@ -43,7 +43,8 @@ public sealed class CostlyAnswerTests
             {
                 using TestClient asker = await gateway.OpenAsync();
                 await asker.SendAsync("mntr");
-                await Eventually.TrueAsync(() => gateway.Server.Counters.PacketsReceived >= i, "the word to be read");
+                await Eventually.TrueAsync(
+                    () => gateway.Server.Counters.PacketsReceived.Value >= i, "the word to be read");
             }
 
             isHeld = false;
@@ -75,7 +76,7 @@ public sealed class CostlyAnswerTests
             await Task.Delay(100);
         }
 
-        await Eventually.TrueAsync(() => gateway.Server.Counters.ConnectionsUnread > 0, "one to be cut off");
+        await Eventually.TrueAsync(() => gateway.Server.Counters.ConnectionsUnread.Value > 0, "one to be cut off");
     }
 
     [LinuxFact]

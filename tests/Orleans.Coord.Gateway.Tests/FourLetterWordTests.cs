@@ -38,7 +38,7 @@ public sealed partial class FourLetterWordTests
         for (int i = 1; i <= 50; i++)
         {
             asked.Add(gateway.AskAsync("mntr"));
-            await Eventually.TrueAsync(() => gateway.Server.Counters.PacketsReceived >= i, "the word to be read");
+            await Eventually.TrueAsync(() => gateway.Server.Counters.PacketsReceived.Value >= i, "the word to be read");
         }
 
         gate.SetResult();
@@ -63,7 +63,8 @@ public sealed partial class FourLetterWordTests
         };
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(_all, report: report);
         Task asked = Task.WhenAll(Enumerable.Range(0, Askers).Select(_ => gateway.AskAsync("mntr")));
-        await Eventually.TrueAsync(() => gateway.Server.Counters.PacketsReceived == Askers, "the words to be read");
+        await Eventually.TrueAsync(
+            () => gateway.Server.Counters.PacketsReceived.Value == Askers, "the words to be read");
         Task stopped = gateway.Server.StopAsync();
         await Task.WhenAny(asked);
         gate.SetResult();

@@ -111,8 +111,8 @@ public sealed class FramingTests
         await client.SendAsync(Wire.Requests(10));
         await ReadRepliesAsync(client, [.. Enumerable.Range(1, 10)]);
 
-        Assert.Equal(11, gateway.Server.Counters.PacketsReceived);
-        Assert.Equal(11, gateway.Server.Counters.PacketsSent);
+        Assert.Equal(11, gateway.Server.Counters.PacketsReceived.Value);
+        Assert.Equal(11, gateway.Server.Counters.PacketsSent.Value);
     }
 
     private static async Task ReadRepliesAsync(TestClient client, int[] xids)

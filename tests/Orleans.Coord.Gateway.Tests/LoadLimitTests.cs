@@ -97,7 +97,7 @@ public sealed class LoadLimitTests
         }
 
         Assert.True(refused > 0);
-        Assert.Equal(refused, gateway.Server.Counters.ConnectionsRefused);
+        Assert.Equal(refused, gateway.Server.Counters.ConnectionsRefused.Value);
         Assert.Equal("imok", await gateway.AskAsync("ruok"));
     }
 

@@ -97,8 +97,8 @@ public sealed class MetricsTests
         await client.RequestAsync(Wire.Request(5));
         GatewayCounters counters = gateway.Server.Counters;
         Assert.Equal((1, 0), (counters.Reads.Count, counters.Updates.Count));
-        Assert.Equal(1, counters.ConnectRequests);
-        Assert.True(counters.BytesReceived > 40, "the bytes of the handshake and a request");
+        Assert.Equal(1, counters.ConnectRequests.Value);
+        Assert.True(counters.BytesReceived.Value > 40, "the bytes of the handshake and a request");
     }
 
     [Fact]

@@ -41,7 +41,7 @@ public sealed class OutputTests
             connection.FlushAfterTurn();
         });
 
-        Assert.Equal(1, gateway.Server.Counters.SocketWrites);
+        Assert.Equal(1, gateway.Server.Counters.SocketWrites.Value);
     }
 
     [Fact]
@@ -120,7 +120,8 @@ public sealed class OutputTests
     // A write is counted after it is sent, so the client may read it first. The first write is the welcome.
     private static async Task CountedAsync(GatewayFixture gateway, int writes)
     {
-        await Eventually.TrueAsync(() => gateway.Server.Counters.SocketWrites >= writes, "the writes are counted");
-        Assert.Equal(writes, gateway.Server.Counters.SocketWrites);
+        await Eventually.TrueAsync(
+            () => gateway.Server.Counters.SocketWrites.Value >= writes, "the writes are counted");
+        Assert.Equal(writes, gateway.Server.Counters.SocketWrites.Value);
     }
 }

@@ -140,7 +140,7 @@ public sealed class ServerTests
 
         Assert.Empty(await third.ReadToEndAsync());
         Assert.True(gateway.Log.Has(110, "limit of 2 connections is reached"));
-        Assert.Equal(1, gateway.Server.Counters.ConnectionsRefused);
+        Assert.Equal(1, gateway.Server.Counters.ConnectionsRefused.Value);
 
         second.Dispose();
         await Eventually.TrueAsync(() => gateway.Server.Connections == 1, "the second is gone");

@@ -234,7 +234,7 @@ public sealed class TlsTests : IDisposable
             await ShakeHandsAsync(client);
         });
         Assert.Equal(served, refusal is null);
-        Assert.Equal(served ? 0 : 1, gateway.Server.Counters.FailedHandshakes);
+        Assert.Equal(served ? 0 : 1, gateway.Server.Counters.FailedHandshakes.Value);
         await gateway.AssertHealthyAsync();
     }
 
@@ -313,7 +313,7 @@ public sealed class TlsTests : IDisposable
         await using GatewayFixture gateway = await StartAsync(Options);
         (await TestClient.OpenAsync(gateway.Server.TlsEndPoint!)).Dispose();
         await Eventually.TrueAsync(() => gateway.Log.Has(113, "before it sent anything"), "it went");
-        Assert.Equal(0, gateway.Server.Counters.FailedHandshakes);
+        Assert.Equal(0, gateway.Server.Counters.FailedHandshakes.Value);
     }
 
     [Fact]
@@ -335,7 +335,8 @@ public sealed class TlsTests : IDisposable
         await plain.TrySendAsync(Wire.ConnectFrame());
         await plain.ReadToEndAsync();
         using TestClient silent = await TestClient.OpenAsync(gateway.Server.TlsEndPoint!);
-        await Eventually.TrueAsync(() => gateway.Server.Counters.FailedHandshakes == 1, "the plain one was refused");
+        await Eventually.TrueAsync(
+            () => gateway.Server.Counters.FailedHandshakes.Value == 1, "the plain one was refused");
         Assert.Empty(gateway.Frontend.Connects);
         await gateway.Server.StopAsync().WaitAsync(Eventually.Patience);
     }

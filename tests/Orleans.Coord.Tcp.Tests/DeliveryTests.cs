@@ -54,9 +54,9 @@ public sealed class DeliveryTests
         Assert.All(
             members[1].Observer.All.Zip(sent),
             pair => Assert.True(pair.First.Envelope.Span.SequenceEqual(pair.Second)));
-        Assert.Equal(sent.Count, members[0].Counters.EnvelopesSent);
-        Assert.Equal(sent.Count, members[1].Counters.EnvelopesReceived);
-        Assert.Equal(0, members[0].Counters.EnvelopesDropped);
+        Assert.Equal(sent.Count, members[0].Counters.EnvelopesSent.Value);
+        Assert.Equal(sent.Count, members[1].Counters.EnvelopesReceived.Value);
+        Assert.Equal(0, members[0].Counters.EnvelopesDropped.Value);
         await DisposeAsync(members);
     }
 
@@ -70,17 +70,17 @@ public sealed class DeliveryTests
             members[0].Send(3, $"b{i}");
         }
 
-        Assert.Equal(0, members[0].Counters.SocketWrites);
+        Assert.Equal(0, members[0].Counters.SocketWrites.Value);
         members[0].Flush();
         await Eventually.TrueAsync(
             () => members[1].Observer.Count == 100 && members[2].Observer.Count == 100, "all came");
-        Assert.Equal(2, members[0].Counters.SocketWrites);
+        Assert.Equal(2, members[0].Counters.SocketWrites.Value);
 
         members[0].Flush();
         members[0].Send(3, "once more");
         members[0].Flush();
         await Eventually.TrueAsync(() => members[2].Observer.Count == 101, "it came");
-        Assert.Equal(3, members[0].Counters.SocketWrites);
+        Assert.Equal(3, members[0].Counters.SocketWrites.Value);
         Assert.Equal(100, members[1].Observer.Count);
         await DisposeAsync(members);
     }
@@ -93,7 +93,7 @@ public sealed class DeliveryTests
         members[0].Transport.Send(new ReplicaId(2), envelope);
         Encoding.UTF8.GetBytes("other", envelope);
         members[0].Transport.Send(new ReplicaId(2), envelope);
-        Assert.Equal(0, members[0].Counters.EnvelopesSent);
+        Assert.Equal(0, members[0].Counters.EnvelopesSent.Value);
 
         members[0].Flush();
         await Eventually.TrueAsync(() => members[1].Observer.Count == 2, "both came");
@@ -130,7 +130,7 @@ public sealed class DeliveryTests
         await members[0].TalkToAsync(members[1]);
         members[0].Transport.Send(new ReplicaId(2), new byte[envelope.Length + 1]);
         Assert.True(members[0].Log.Has(225, "A message of 67108865 bytes for member 2 is dropped"));
-        Assert.Equal(1, members[0].Counters.EnvelopesDropped);
+        Assert.Equal(1, members[0].Counters.EnvelopesDropped.Value);
         Assert.Throws<InvariantException>(() => members[0].Transport.Send(new ReplicaId(2), []));
         await DisposeAsync(members);
     }
@@ -142,7 +142,7 @@ public sealed class DeliveryTests
         members[0].Send(9, "hello?");
         members[0].Send(9, "hello?");
         members[0].Flush();
-        Assert.Equal(2, members[0].Counters.EnvelopesDropped);
+        Assert.Equal(2, members[0].Counters.EnvelopesDropped.Value);
         Assert.Equal(1, members[0].Log.Count(216));
         await DisposeAsync(members);
     }
@@ -161,7 +161,7 @@ public sealed class DeliveryTests
             members[0].Flush();
         }
 
-        await Eventually.TrueAsync(() => members[1].Counters.EnvelopesReceived == 2000, "the way is warm");
+        await Eventually.TrueAsync(() => members[1].Counters.EnvelopesReceived.Value == 2000, "the way is warm");
         long before = GC.GetAllocatedBytesForCurrentThread();
         for (int i = 0; i < 100; i++)
         {

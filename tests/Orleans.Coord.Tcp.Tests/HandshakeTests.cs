@@ -59,7 +59,7 @@ public sealed class HandshakeTests
         await using Member away = new Member(options[2] with { LastIndex = static () => 100 }).Start();
         await copy.LinkedToAsync(3);
         copy.Send(3, "vote for me");
-        Assert.Equal(1, copy.Counters.EnvelopesDropped);
+        Assert.Equal(1, copy.Counters.EnvelopesDropped.Value);
 
         witness.Registry.Needed = 0;
         await copy.TalkToAsync(away);
@@ -147,7 +147,7 @@ public sealed class HandshakeTests
         await peer.ReadToEndAsync();
         await Eventually.TrueAsync(
             () => member.Log.Has(220, "it speaks version 9 of the peer protocol, but"), "it is said");
-        Assert.Equal(1, member.Counters.ConnectionsRefused);
+        Assert.Equal(1, member.Counters.ConnectionsRefused.Value);
     }
 
     [Fact]
@@ -435,7 +435,7 @@ public sealed class HandshakeTests
             () =>
             {
                 clone.Send(3, "vote for me");
-                return clone.Counters.EnvelopesDropped > 0;
+                return clone.Counters.EnvelopesDropped.Value > 0;
             },
             "the clone stays out");
     }

@@ -46,7 +46,7 @@ public sealed class KeyTests
 
         // The dialling side gives up before it shows its own certificate.
         await Eventually.TrueAsync(() => honest.Log.Has(221, "Compare the ensemble key"), "the accepting side says so");
-        await Eventually.TrueAsync(() => honest.Counters.ConnectionsMalformed >= 1, "it is counted");
+        await Eventually.TrueAsync(() => honest.Counters.ConnectionsMalformed.Value >= 1, "it is counted");
         Assert.Equal(0, honest.Registry.Calls + impostor.Registry.Calls);
         Assert.False(honest.Transport.IsLinkedTo(new ReplicaId(2)));
         Assert.False(impostor.Transport.IsLinkedTo(new ReplicaId(1)));
@@ -72,7 +72,7 @@ public sealed class KeyTests
         using RawPeer plain = await RawPeer.DialAsync(member.Transport.EndPoint);
         await plain.SendAsync(RawPeer.HelloOf(2, 1, Incarnation).Encode());
         Assert.Equal(0, await plain.ReadToEndAsync());
-        await Eventually.TrueAsync(() => member.Counters.ConnectionsMalformed == 1, "it is counted");
+        await Eventually.TrueAsync(() => member.Counters.ConnectionsMalformed.Value == 1, "it is counted");
         Assert.Equal(0, member.Registry.Calls);
     }
 

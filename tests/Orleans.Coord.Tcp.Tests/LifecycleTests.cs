@@ -71,7 +71,7 @@ public sealed class LifecycleTests
         var member = new Member(Member.Configure(2)[0]);
         member.Send(2, "x");
         member.Flush();
-        Assert.Equal(1, member.Counters.EnvelopesDropped);
+        Assert.Equal(1, member.Counters.EnvelopesDropped.Value);
         Assert.Empty(member.Log.Lines);
         await member.Transport.StopAsync();
         await member.DisposeAsync();
@@ -124,7 +124,7 @@ public sealed class LifecycleTests
 
         member.Send(2, "too late");
         member.Flush();
-        Assert.Equal(1, member.Counters.EnvelopesDropped);
+        Assert.Equal(1, member.Counters.EnvelopesDropped.Value);
         await member.Transport.StopAsync();
         await member.DisposeAsync();
     }

@@ -18,7 +18,7 @@ public sealed class LinkTests
 
         member.Send(2, "lost");
         member.Flush();
-        Assert.Equal(1, member.Counters.EnvelopesDropped);
+        Assert.Equal(1, member.Counters.EnvelopesDropped.Value);
         Assert.False(member.Transport.IsLinkedTo(new ReplicaId(2)));
     }
 
@@ -131,8 +131,8 @@ public sealed class LinkTests
     {
         Member[] members = await Member.StartAllAsync(Member.Configure(2));
         await Eventually.TrueAsync(
-            () => members.All(m => m.Counters.HeartbeatsSent >= 20), "both ends of both links send heartbeats");
-        Assert.All(members, m => Assert.Equal(0, m.Counters.SocketWrites));
+            () => members.All(m => m.Counters.HeartbeatsSent.Value >= 20), "both ends of both links send heartbeats");
+        Assert.All(members, m => Assert.Equal(0, m.Counters.SocketWrites.Value));
         Assert.All(members, m => Assert.Equal(0, m.Log.Count(211)));
         Assert.All(members, m => Assert.Empty(m.Observer.All));
         foreach (Member member in members)
@@ -169,7 +169,7 @@ public sealed class LinkTests
             {
                 member.Transport.Send(new ReplicaId(2), envelope);
                 member.Flush();
-                return member.Counters.EnvelopesDropped >= 5;
+                return member.Counters.EnvelopesDropped.Value >= 5;
             },
             "the queue is full");
         Assert.Equal(1, member.Observer.UnreachableCount(2));
@@ -178,14 +178,15 @@ public sealed class LinkTests
 
         // What is queued is not lost, and once it has gone there is room again.
         Task<long> reading = peer.ReadToEndAsync();
-        long dropped = member.Counters.EnvelopesDropped;
+        long dropped = member.Counters.EnvelopesDropped.Value;
         await Eventually.TrueAsync(
-            () => member.Counters.BytesSent >= member.Counters.EnvelopesSent * envelope.Length, "the queue is sent");
+            () => member.Counters.BytesSent.Value >= member.Counters.EnvelopesSent.Value * envelope.Length,
+            "the queue is sent");
         member.Transport.Send(new ReplicaId(2), envelope);
         member.Flush();
-        Assert.Equal(dropped, member.Counters.EnvelopesDropped);
+        Assert.Equal(dropped, member.Counters.EnvelopesDropped.Value);
         await member.Transport.StopAsync();
-        Assert.Equal(member.Counters.BytesSent, await reading);
+        Assert.Equal(member.Counters.BytesSent.Value, await reading);
     }
 
     [Theory]
@@ -229,7 +230,7 @@ public sealed class LinkTests
         members[0].Transport.Send(new ReplicaId(2), new byte[10]);
         members[0].Flush();
         await Eventually.TrueAsync(() => members[1].Observer.Count == 1, "the large one came");
-        Assert.Equal(1, members[0].Counters.EnvelopesDropped);
+        Assert.Equal(1, members[0].Counters.EnvelopesDropped.Value);
         Assert.Equal(before + 1, members[0].Observer.UnreachableCount(2));
         foreach (Member member in members)
         {

@@ -25,7 +25,7 @@ public sealed class MalformedInputTests
         Assert.Equal(0, await stranger.ReadToEndAsync());
         await Eventually.TrueAsync(() => member.Log.Has(221, reason), "it is said");
         Assert.Equal(1, member.Log.Count(221));
-        Assert.Equal(1, member.Counters.ConnectionsMalformed);
+        Assert.Equal(1, member.Counters.ConnectionsMalformed.Value);
         await AssertHealthyAsync(member);
     }
 
@@ -39,7 +39,7 @@ public sealed class MalformedInputTests
         socket.Shutdown(SocketShutdown.Send);
         Assert.Equal(0, await probe.ReadToEndAsync());
         Assert.Equal(0, member.Log.Count(221));
-        Assert.Equal(0, member.Counters.ConnectionsMalformed);
+        Assert.Equal(0, member.Counters.ConnectionsMalformed.Value);
     }
 
     [Fact]
@@ -56,7 +56,7 @@ public sealed class MalformedInputTests
             Assert.Equal(0, await stranger.ReadToEndAsync());
         }
 
-        await Eventually.TrueAsync(() => member.Counters.ConnectionsMalformed == good.Length, "all are refused");
+        await Eventually.TrueAsync(() => member.Counters.ConnectionsMalformed.Value == good.Length, "all are refused");
         Assert.Equal(0, member.Registry.Calls);
         await AssertHealthyAsync(member);
     }

@@ -51,7 +51,7 @@ public sealed class MembershipTests
         await Eventually.TrueAsync(
             () => members[2].Log.Has(212, "this member is not in its configuration"), "it is told why");
         Assert.False(members[0].Transport.IsLinkedTo(new ReplicaId(3)));
-        Assert.Equal(1, members[0].Counters.EnvelopesDropped);
+        Assert.Equal(1, members[0].Counters.EnvelopesDropped.Value);
         await members[0].TalkToAsync(members[1]);
         Assert.Equal(broken, members[0].Observer.UnreachableCount(2));
         foreach (Member member in members)
@@ -197,7 +197,7 @@ public sealed class MembershipTests
         }
 
         await Eventually.TrueAsync(() => member.Log.Has(226, "has to wait"), "one of them is not dialled");
-        Assert.Equal(1, member.Counters.ConnectionsRefused);
+        Assert.Equal(1, member.Counters.ConnectionsRefused.Value);
     }
 
     [Fact]
@@ -205,7 +205,7 @@ public sealed class MembershipTests
     {
         await using Member member = new Member(Member.Configure(2)[0]).Start();
         member.Transport.Dropped(new ReplicaId(2), "no room");
-        Assert.Equal(1, member.Counters.EnvelopesDropped);
+        Assert.Equal(1, member.Counters.EnvelopesDropped.Value);
         Assert.True(member.Log.Has(230, "member 2: no room"));
     }
 
@@ -221,7 +221,7 @@ public sealed class MembershipTests
         }
 
         Assert.Equal(1, members[1].Log.Count(224));
-        Assert.Equal(3, members[1].Counters.MessagesUntrue);
+        Assert.Equal(3, members[1].Counters.MessagesUntrue.Value);
         await members[0].TalkToAsync(members[1]);
         await members[0].DisposeAsync();
         await members[1].DisposeAsync();

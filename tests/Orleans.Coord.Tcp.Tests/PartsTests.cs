@@ -58,7 +58,7 @@ public sealed class PartsTests
         stream.Complete();
         await Eventually.TrueAsync(() => sender.Unsent == 0, "all is sent");
         Assert.Equal([.. RawPeer.Frame(2), .. RawPeer.Frame(3)], stream.Writes[1]);
-        Assert.Equal(2, counters.SocketWrites);
+        Assert.Equal(2, counters.SocketWrites.Value);
         Assert.Equal(0, turn.Length);
     }
 
@@ -107,10 +107,10 @@ public sealed class PartsTests
         var sender = new LinkSender(stream, counters, _ => { }, () => { });
         sender.Post(Write(new JuteWriter(), 1));
         sender.Tick();
-        Assert.Equal(0, counters.HeartbeatsSent);
+        Assert.Equal(0, counters.HeartbeatsSent.Value);
         sender.Tick();
         sender.Tick();
-        Assert.Equal(2, counters.HeartbeatsSent);
+        Assert.Equal(2, counters.HeartbeatsSent.Value);
         Assert.Equal((byte[])[.. RawPeer.Frame(1), .. RawPeer.Frame(), .. RawPeer.Frame()], stream.ToArray());
     }
 

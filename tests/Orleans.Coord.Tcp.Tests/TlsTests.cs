@@ -143,7 +143,7 @@ public sealed class TlsTests : IDisposable
         PeerTransportOptions[] options = Member.Configure(2);
         await using Member secure = new Member(options[0] with { Tls = TrustAuthority(_authority) }).Start();
         await using Member plain = new Member(options[1]).Start();
-        await Eventually.TrueAsync(() => secure.Counters.ConnectionsMalformed >= 1, "its call is refused");
+        await Eventually.TrueAsync(() => secure.Counters.ConnectionsMalformed.Value >= 1, "its call is refused");
         await Eventually.TrueAsync(() => secure.Log.Has(221, "it does not use TLS"), "the log says why");
         await Eventually.TrueAsync(() => plain.Log.Has(221, "it uses TLS, but"), "the other one's too");
         await Eventually.TrueAsync(() => secure.Observer.UnreachableCount(2) >= 1, "calling it fails");

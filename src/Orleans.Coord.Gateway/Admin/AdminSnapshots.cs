@@ -12,7 +12,7 @@ namespace Orleans.Coord.Gateway;
 /// with the header <c>Authorization: SCHEME CREDENTIALS</c> and are administrators. Each command has a minimum
 /// interval.
 /// </summary>
-internal sealed class AdminSnapshots(ISnapshotAdmin snapshots, TimeSpan interval, SnapshotCounters counters)
+internal sealed class AdminSnapshots(ISnapshotAdmin snapshots, TimeSpan interval, GatewayCounters counters)
 {
     private readonly RateLimit _takes = new(interval);
     private readonly RateLimit _restores = new(interval);
@@ -82,7 +82,7 @@ internal sealed class AdminSnapshots(ISnapshotAdmin snapshots, TimeSpan interval
         }
         else
         {
-            counters.AddFailedRestore();
+            counters.FailedRestores.Add();
         }
 
         int status = result.Refusal is null ? StatusCodes.Status200OK : StatusCodes.Status409Conflict;
@@ -96,7 +96,7 @@ internal sealed class AdminSnapshots(ISnapshotAdmin snapshots, TimeSpan interval
             return false;
         }
 
-        counters.AddTooSoon(isRestore: limit == _restores);
+        (limit == _restores ? counters.RestoresTooSoon : counters.TakesTooSoon).Add();
         await AnswerAsync(
             context, command, StatusCodes.Status429TooManyRequests,
             $"Only one {command} is allowed in {interval.TotalSeconds} s (Coord:AdminSnapshotIntervalMs)");

@@ -158,8 +158,8 @@ internal static class AdminText
         answer["read_only"] = server.Mode == "read-only";
         answer["server_stats"] = new JsonObject
         {
-            ["packets_sent"] = counters.PacketsSent,
-            ["packets_received"] = counters.PacketsReceived,
+            ["packets_sent"] = counters.PacketsSent.Value,
+            ["packets_received"] = counters.PacketsReceived.Value,
             ["max_latency"] = counters.Latency.MaxMs,
             ["min_latency"] = counters.Latency.MinMs,
             ["avg_latency"] = counters.Latency.AverageMs,

@@ -83,7 +83,7 @@ internal sealed class AdminWire(
     /// <summary>Logs and counts a connection that is closed because of a limit.</summary>
     public void NoteOverLimit(IPEndPoint caller, string reason)
     {
-        counters.AddOverLimit();
+        counters.ConnectionsOverLimit.Add();
         log.OverLimit(caller, reason);
     }
 

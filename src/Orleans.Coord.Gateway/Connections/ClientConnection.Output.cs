@@ -62,12 +62,12 @@ internal sealed partial class ClientConnection
     {
         if (kind == ClosingKind.Limit && _closeReason is null)
         {
-            _gateway.Counters.AddOverLimit();
+            _gateway.Counters.ConnectionsOverLimit.Add();
             _gateway.Log.OverLimit(RemoteEndPoint, reason);
         }
         else if (kind == ClosingKind.Fault && _closeReason is null)
         {
-            _gateway.Counters.AddFault();
+            _gateway.Counters.ConnectionFaults.Add();
             _gateway.Log.ReplicaFault(RemoteEndPoint, reason);
         }
         else if (kind == ClosingKind.Mismatch && _closeReason is null)
@@ -119,13 +119,13 @@ internal sealed partial class ClientConnection
     {
         if (_account.IsSendBlocked)
         {
-            _gateway.Counters.AddUnread();
+            _gateway.Counters.ConnectionsUnread.Add();
         }
 
         Abort(reason);
     }
 
-    void IOutputOwner.Sent() => _gateway.Counters.AddSocketWrite();
+    void IOutputOwner.Sent() => _gateway.Counters.SocketWrites.Add();
 
     // Runs on another thread: the next turn may send, and this turn is still running.
     void IOutputOwner.Drained() => ThreadPool.UnsafeQueueUserWorkItem(
@@ -171,7 +171,8 @@ internal sealed partial class ClientConnection
             FrameScan scan = FrameDecoder.Scan(written, 0, int.MaxValue);
             Invariant.Check(scan.Bytes == written.Length);
             Statistics.NoteSent(scan.Frames, written, scan.LastFrame);
-            _gateway.Counters.AddSent(scan.Frames, scan.Bytes);
+            _gateway.Counters.PacketsSent.Add(scan.Frames);
+            _gateway.Counters.BytesSent.Add(scan.Bytes);
         }
     }
 

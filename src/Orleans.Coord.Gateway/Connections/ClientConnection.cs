@@ -151,7 +151,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
             }
             else
             {
-                _gateway.Counters.AddSilent();
+                _gateway.Counters.ConnectionsSilent.Add();
                 Abort("it did not send a whole first frame in time");
             }
         }
@@ -278,7 +278,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
         if (!_gateway.NewSessions.TryTake(RemoteEndPoint.Address))
         {
-            _gateway.Counters.AddRefused();
+            _gateway.Counters.ConnectionsRefused.Add();
             _gateway.Log.Refused(RemoteEndPoint, "it would exceed the limit on new connections per second");
             return false;
         }
@@ -288,7 +288,8 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         _wire.LimitQueues(_gateway.Connections.Count);
         _gateway.Connections.Spoke(_admission);
         _gateway.Counters.AddReceived(1, body.Length + FrameDecoder.PrefixBytes);
-        _gateway.Counters.AddConnect(isReturn: request.SessionId != 0);
+        _gateway.Counters.ConnectRequests.Add();
+        _gateway.Counters.Returns.Add(request.SessionId != 0 ? 1 : 0);
         _gateway.Frontend.Connect(this, request);
         return true;
     }
@@ -396,7 +397,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
         const int HelloStart = 0x1603;
         if (length >>> 16 == HelloStart)
         {
-            _gateway.Counters.AddMalformed();
+            _gateway.Counters.ConnectionsMalformed.Add();
             _gateway.Log.WithTls(RemoteEndPoint);
             return;
         }
@@ -419,7 +420,7 @@ internal sealed partial class ClientConnection : IClientConnection, ITurnOutput,
 
     private void Malformed(string reason)
     {
-        _gateway.Counters.AddMalformed();
+        _gateway.Counters.ConnectionsMalformed.Add();
         _gateway.Log.Malformed(RemoteEndPoint, reason);
     }
 }

@@ -23,7 +23,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
         // The port 0 marks the sessions of grains, which need no login. TCP does not forbid it as a source port.
         if (client.Port == 0)
         {
-            gateway.Counters.AddRefused();
+            gateway.Counters.ConnectionsRefused.Add();
             gateway.Log.Refused(client, "its source port is 0");
             return;
         }
@@ -55,7 +55,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
             // The connection keeps its place meanwhile. Otherwise a client could leave any number of queues behind.
             if (!await KernelQueue.DrainsAsync(socket, gateway.Options.DrainTimeout, stopping))
             {
-                gateway.Counters.AddUnread();
+                gateway.Counters.ConnectionsUnread.Add();
                 gateway.Log.OverLimit(client, "it did not read its last replies");
                 socket.Close(timeout: 0);
             }
@@ -142,7 +142,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
 
         void Refused(string reason)
         {
-            gateway.Counters.AddRefused();
+            gateway.Counters.ConnectionsRefused.Add();
             gateway.Log.Refused(client, reason);
         }
     }
@@ -169,18 +169,18 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
             {
                 case FirstByte.Hello:
                     isHandshake = true;
-                    gateway.Counters.BeginHandshake();
+                    gateway.Counters.Handshakes.Add();
                     try
                     {
                         return await acceptor.AcceptAsync(connection, connection, !takesTls, deadline.Token);
                     }
                     finally
                     {
-                        gateway.Counters.EndHandshake();
+                        gateway.Counters.Handshakes.Add(-1);
                     }
 
                 case FirstByte.Other when tls:
-                    gateway.Counters.AddFailedHandshake();
+                    gateway.Counters.FailedHandshakes.Add();
                     gateway.Log.WithoutTls(client);
                     return null;
                 case FirstByte.None when tls:
@@ -192,7 +192,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
         }
         catch (NoTlsException)
         {
-            gateway.Counters.AddMalformed();
+            gateway.Counters.ConnectionsMalformed.Add();
             gateway.Log.WithTls(client);
             return null;
         }
@@ -200,8 +200,8 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
         {
             if (!stopping.IsCancellationRequested && !admission.Eviction.IsCancellationRequested)
             {
-                gateway.Counters.AddSilent();
-                gateway.Counters.AddMalformed();
+                gateway.Counters.ConnectionsSilent.Add();
+                gateway.Counters.ConnectionsMalformed.Add();
                 gateway.Log.Malformed(client, "it did not send a whole first frame in time");
             }
 
@@ -210,7 +210,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
         catch (Exception exception) when (isHandshake && exception is AuthenticationException or IOException
             or SocketException or OperationCanceledException or ObjectDisposedException or CryptographicException)
         {
-            gateway.Counters.AddFailedHandshake();
+            gateway.Counters.FailedHandshakes.Add();
             if (!admission.Eviction.IsCancellationRequested)
             {
                 gateway.Log.HandshakeFailed(client, TlsFailure.Describe(exception, gateway.Options, stopping));
@@ -222,7 +222,7 @@ internal sealed class ClientConnectionHandler(GatewayContext gateway, Func<IName
 
     private SocketWire WithoutTls(NetworkStream connection, IPEndPoint client)
     {
-        gateway.Counters.AddPlain(isLocal: IPAddress.IsLoopback(client.Address));
+        (IPAddress.IsLoopback(client.Address) ? gateway.Counters.PlainLocal : gateway.Counters.PlainRemote).Add();
         return new SocketWire(connection);
     }
 }

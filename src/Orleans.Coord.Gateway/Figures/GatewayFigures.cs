@@ -18,55 +18,57 @@ internal static class GatewayFigures
             new("min_latency", Gauge, "Shortest time of a request, milliseconds.", latency.MinMs),
             new("max_latency", Gauge, "Longest time of a request, milliseconds.", latency.MaxMs),
             new("outstanding_requests", Gauge, "Requests that are not answered yet.", budgets.Outstanding),
-            new("packets_sent", Counter, "Replies and events sent to clients.", counters.PacketsSent),
-            new("packets_received", Counter, "Requests received from clients.", counters.PacketsReceived),
-            new("response_bytes", Counter, "Bytes of replies and events sent to clients.", counters.BytesSent),
-            new("bytes_received_count", Counter, "Bytes of requests received.", counters.BytesReceived),
-            new("connection_request_count", Counter, "Clients that connected.", counters.ConnectRequests),
-            new("connection_rejected", Counter, "Connections refused because of a limit.", counters.ConnectionsRefused),
+            new("packets_sent", Counter, "Replies and events sent to clients.", counters.PacketsSent.Value),
+            new("packets_received", Counter, "Requests received from clients.", counters.PacketsReceived.Value),
+            new("response_bytes", Counter, "Bytes of replies and events sent to clients.", counters.BytesSent.Value),
+            new("bytes_received_count", Counter, "Bytes of requests received.", counters.BytesReceived.Value),
+            new("connection_request_count", Counter, "Clients that connected.", counters.ConnectRequests.Value),
+            new(
+                "connection_rejected", Counter, "Connections refused because of a limit.",
+                counters.ConnectionsRefused.Value),
             new(
                 "connection_drop_count", Counter, "Connections closed because of invalid or missing input.",
-                counters.ConnectionsMalformed),
+                counters.ConnectionsMalformed.Value),
             new(
                 "request_throttle_wait_count", Counter, "Times that a client had to wait because of too many requests.",
                 budgets.Waits),
             new(
                 "large_requests_rejected", Counter, "Connections closed because their requests kept the budget short.",
                 budgets.ClosedForRequests),
-            new("unsuccessful_handshake", Counter, "TLS handshakes that failed.", counters.FailedHandshakes),
-            new("outstanding_tls_handshake", Gauge, "TLS handshakes in progress.", counters.Handshakes),
+            new("unsuccessful_handshake", Counter, "TLS handshakes that failed.", counters.FailedHandshakes.Value),
+            new("outstanding_tls_handshake", Gauge, "TLS handshakes in progress.", counters.Handshakes.Value),
             new(
                 "non_mtls_remote_conn_count", Counter, "Connections without TLS from other machines.",
-                counters.PlainConnections.Remote),
+                counters.PlainRemote.Value),
             new(
                 "non_mtls_local_conn_count", Counter, "Connections without TLS from this machine.",
-                counters.PlainConnections.Local),
+                counters.PlainLocal.Value),
             new(
                 "connection_revalidate_count", Counter, "Clients that reconnected with their session.",
-                counters.Returns),
+                counters.Returns.Value),
             new(
                 "sessionless_connections_expired", Counter, "Connections closed because the client sent no connect "
                     + "request in time.",
-                counters.ConnectionsSilent),
+                counters.ConnectionsSilent.Value),
             new(
                 "snapshot_rate_limited_count", Counter, "Snapshots refused because the last one was too recent.",
-                counters.Snapshots.TakesTooSoon),
+                counters.TakesTooSoon.Value),
             new(
                 "restore_rate_limited_count", Counter, "Restores refused because the last one was too recent.",
-                counters.Snapshots.RestoresTooSoon),
-            new("restore_error_count", Counter, "Restores that failed.", counters.Snapshots.FailedRestores),
+                counters.RestoresTooSoon.Value),
+            new("restore_error_count", Counter, "Restores that failed.", counters.FailedRestores.Value),
             new(
                 "coord_connections_over_limit", Counter, "Connections closed because the client exceeded a limit.",
-                counters.ConnectionsOverLimit),
+                counters.ConnectionsOverLimit.Value),
             new(
                 "coord_connections_unread", Counter, "Connections closed because the client did not read its output.",
-                counters.ConnectionsUnread),
+                counters.ConnectionsUnread.Value),
             new(
                 "coord_connections_evicted", Counter, "Idle connections closed in favour of new ones.",
                 connections.Evicted),
             new(
                 "coord_connection_faults", Counter, "Connections that failed because of a bug in the silo.",
-                counters.ConnectionFaults),
+                counters.ConnectionFaults.Value),
         ];
     }
 
@@ -132,7 +134,7 @@ internal static class GatewayFigures
         [
             new("readlatency", Name, Help, counters.Reads) { Label = ("kind", "read") },
             new("updatelatency", Name, Help, counters.Updates) { Label = ("kind", "write") },
-            new("restore_time", "", "Time to restore a snapshot", counters.Snapshots.Restores),
+            new("restore_time", "", "Time to restore a snapshot", counters.Restores),
         ];
     }
 }

@@ -28,8 +28,8 @@ internal static class ServerText
 
         text.Append(
             plain, $"Latency min/avg/max: {latency.MinMs}/{JavaText.Number(latency.AverageMs)}/{latency.MaxMs}\n");
-        text.Append(plain, $"Received: {counters.PacketsReceived}\n");
-        text.Append(plain, $"Sent: {counters.PacketsSent}\n");
+        text.Append(plain, $"Received: {counters.PacketsReceived.Value}\n");
+        text.Append(plain, $"Sent: {counters.PacketsSent.Value}\n");
         text.Append(plain, $"Connections: {connections.Count}\n");
         text.Append(plain, $"Outstanding: {from.Budgets.Outstanding}\n");
         text.Append(plain, $"Zxid: {JavaText.Hex(server.LastZxid)}\n");

@@ -195,25 +195,25 @@ internal static class ReplicaFigures
     /// <summary>The counters of the links to the other members.</summary>
     public static IEnumerable<Figure> OfLinks(PeerCounters counters) =>
     [
-        new("coord_peer_messages_sent", Counter, "Messages sent to other members.", counters.EnvelopesSent),
+        new("coord_peer_messages_sent", Counter, "Messages sent to other members.", counters.EnvelopesSent.Value),
         new(
             "coord_peer_messages_received", Counter, "Messages received from other members.",
-            counters.EnvelopesReceived),
-        Dropped(counters.EnvelopesDropped),
-        new("coord_peer_sent_bytes", Counter, "Bytes written to links.", counters.BytesSent),
-        new("coord_peer_received_bytes", Counter, "Bytes read from links.", counters.BytesReceived),
-        new("coord_peer_writes", Counter, "Socket writes on links.", counters.SocketWrites),
-        new("coord_peer_reads", Counter, "Socket reads on links.", counters.SocketReads),
-        new("coord_peer_heartbeats_sent", Counter, "Heartbeats on idle links.", counters.HeartbeatsSent),
+            counters.EnvelopesReceived.Value),
+        Dropped(counters.EnvelopesDropped.Value),
+        new("coord_peer_sent_bytes", Counter, "Bytes written to links.", counters.BytesSent.Value),
+        new("coord_peer_received_bytes", Counter, "Bytes read from links.", counters.BytesReceived.Value),
+        new("coord_peer_writes", Counter, "Socket writes on links.", counters.SocketWrites.Value),
+        new("coord_peer_reads", Counter, "Socket reads on links.", counters.SocketReads.Value),
+        new("coord_peer_heartbeats_sent", Counter, "Heartbeats on idle links.", counters.HeartbeatsSent.Value),
         new(
             "coord_peer_connections_refused", Counter, "Connections refused on the port for members.",
-            counters.ConnectionsRefused),
+            counters.ConnectionsRefused.Value),
         new(
             "coord_peer_connections_malformed", Counter, "Links closed because of invalid or missing input.",
-            counters.ConnectionsMalformed),
+            counters.ConnectionsMalformed.Value),
         new(
             "coord_peer_messages_untrue", Counter, "Links closed because of an impossible message.",
-            counters.MessagesUntrue),
+            counters.MessagesUntrue.Value),
     ];
 
     // What every member knows about the others.

@@ -75,7 +75,7 @@ internal sealed class FrameReader(
             }
         }
 
-        counters.AddReceived(envelopes);
+        counters.EnvelopesReceived.Add(envelopes);
         Compact();
         return large;
     }
@@ -124,7 +124,7 @@ internal sealed class FrameReader(
         }
 
         PeerFrame.Verify(envelope, checksum);
-        counters.AddReceived(1);
+        counters.EnvelopesReceived.Add();
         sink.Received(envelope, hasMore: false);
     }
 
@@ -146,7 +146,8 @@ internal sealed class FrameReader(
         if (count > 0)
         {
             sink.Heard();
-            counters.AddRead(count);
+            counters.SocketReads.Add();
+            counters.BytesReceived.Add(count);
         }
 
         return count;

@@ -30,7 +30,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         var newcomer = new Newcomer(context.Options.OpenStream(socket), socket.RemoteEndPoint, ++_accepted);
         if (_strangers.Add(newcomer, newcomer.Remote) is { } evicted)
         {
-            context.Counters.AddRefused();
+            context.Counters.ConnectionsRefused.Add();
             PeerLog.Refused(
                 context.Logger,
                 newcomer.Remote,
@@ -56,7 +56,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
     /// </summary>
     public void Blame(ReplicaId peer, string reason)
     {
-        context.Counters.AddUntrue();
+        context.Counters.MessagesUntrue.Add();
         if (!_links.TryGetValue(peer, out NumberedLink? link))
         {
             return;
@@ -169,7 +169,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         }
         catch (PeerRefusedException exception)
         {
-            context.Counters.AddRefused();
+            context.Counters.ConnectionsRefused.Add();
             PeerLog.Refused(context.Logger, newcomer.Remote, exception.Message);
         }
         catch (Exception exception) when (
@@ -178,7 +178,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         {
             if (!stopping.IsCancellationRequested && !newcomer.Eviction.IsCancellationRequested)
             {
-                context.Counters.AddMalformed();
+                context.Counters.ConnectionsMalformed.Add();
                 PeerLog.Malformed(context.Logger, newcomer.Remote, Describe(exception));
             }
         }
@@ -202,7 +202,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         }
         catch (InvalidDataException exception)
         {
-            context.Counters.AddMalformed();
+            context.Counters.ConnectionsMalformed.Add();
             PeerLog.Malformed(context.Logger, remote, exception.Message);
         }
         finally

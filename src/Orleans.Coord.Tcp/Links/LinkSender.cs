@@ -172,15 +172,8 @@ internal sealed class LinkSender(Stream stream, PeerCounters counters, Action<st
         }
 
         // A write of just one header is a heartbeat, because no envelope is empty.
-        if (bytes == PeerFrame.HeaderBytes)
-        {
-            counters.AddHeartbeat(bytes);
-        }
-        else
-        {
-            counters.AddWrite(bytes);
-        }
-
+        (bytes == PeerFrame.HeaderBytes ? counters.HeartbeatsSent : counters.SocketWrites).Add();
+        counters.BytesSent.Add(bytes);
         if (finished)
         {
             shutDown();

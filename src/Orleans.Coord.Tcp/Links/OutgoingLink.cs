@@ -51,7 +51,7 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
         PeerConnection? connection = Volatile.Read(ref _connection);
         if (connection is null || context.Handshake.StaysOut)
         {
-            context.Counters.AddDropped(1);
+            context.Counters.EnvelopesDropped.Add();
             return;
         }
 
@@ -77,12 +77,12 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
 
         if (Volatile.Read(ref _connection) is { } connection)
         {
-            context.Counters.AddSent(_turnEnvelopes);
+            context.Counters.EnvelopesSent.Add(_turnEnvelopes);
             _turn = connection.Sender.Post(_turn);
         }
         else
         {
-            context.Counters.AddDropped(_turnEnvelopes);
+            context.Counters.EnvelopesDropped.Add(_turnEnvelopes);
             _turn.Clear();
         }
 
@@ -195,7 +195,7 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
         }
         catch (InvalidDataException exception)
         {
-            context.Counters.AddMalformed();
+            context.Counters.ConnectionsMalformed.Add();
             return exception.Message;
         }
     }
@@ -271,7 +271,7 @@ internal sealed class OutgoingLink(ReplicaId peer, DnsEndPoint address, PeerCont
 
     private void DropForFullQueue()
     {
-        context.Counters.AddDropped(1);
+        context.Counters.EnvelopesDropped.Add();
         if (!_full)
         {
             _full = true;

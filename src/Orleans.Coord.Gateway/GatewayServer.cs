@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Replication;
 
@@ -132,13 +131,13 @@ public sealed partial class GatewayServer : IAsyncDisposable
     /// Starts the admin server, if there is one. It answers before clients are accepted, so that probes can tell a silo
     /// that recovers or waits for the others from a dead one.
     /// </summary>
-    /// <exception cref="GatewayBindException">The port is not available; the message tells the operator
+    /// <exception cref="BindException">The port is not available; the message tells the operator
     /// why.</exception>
     public Task StartAdminAsync(CancellationToken cancellationToken = default) =>
         _adminStarted ??= _admin?.StartAsync(cancellationToken) ?? Task.CompletedTask;
 
     /// <summary>Binds the port and starts to accept clients. Starts the admin server too.</summary>
-    /// <exception cref="GatewayBindException">The port is not available; the message tells the operator
+    /// <exception cref="BindException">The port is not available; the message tells the operator
     /// why.</exception>
     public async Task StartAsync(CancellationToken cancellationToken = default)
     {
@@ -272,7 +271,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
         }
         catch (SocketException exception)
         {
-            throw GatewayBindException.For(endPoint, exception);
+            throw new BindException("clients", endPoint, exception);
         }
 
         GatewayLog.Listening(_logger, bound);
@@ -302,18 +301,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
 
     private IPEndPoint Accept(IPEndPoint endPoint, bool tls)
     {
-        FreePorts.RequireUnshared(endPoint);
-        Socket listener = SocketTransportOptions.CreateDefaultBoundListenSocket(endPoint);
-        try
-        {
-            listener.Listen(_context.Options.Backlog);
-        }
-        catch (SocketException)
-        {
-            listener.Dispose();
-            throw;
-        }
-
+        Socket listener = FreePorts.Listen(endPoint, _context.Options.Backlog);
         _listeners.Add(listener);
         _accepting = Task.WhenAll(
             _accepting, Task.Run(() => AcceptAsync(listener, tls), CancellationToken.None));

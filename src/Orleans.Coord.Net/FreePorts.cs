@@ -89,16 +89,29 @@ internal static class FreePorts
     public static bool Overlap(IPEndPoint one, IPEndPoint other) =>
         one.Port == other.Port && (Covers(one.Address, other.Address) || Covers(other.Address, one.Address));
 
-    /// <summary>Why a port cannot be opened, and what to do; null for an unusual error.</summary>
-    public static string? RemedyFor(IPEndPoint endPoint, SocketException? error) => error?.SocketErrorCode switch
+    /// <summary>Listens on a port. All addresses of IPv6 include those of IPv4.</summary>
+    /// <exception cref="SocketException">The port is not available.</exception>
+    public static Socket Listen(IPEndPoint endPoint, int backlog = int.MaxValue)
     {
-        SocketError.AddressAlreadyInUse =>
-            $"port {endPoint.Port} is in use by another program: stop it, or choose another port",
-        SocketError.AccessDenied => $"this user may not listen on port {endPoint.Port}: choose a port above 1023",
-        SocketError.AddressNotAvailable =>
-            $"this machine has no address {endPoint.Address}: choose one of its own, or 0.0.0.0 for all",
-        _ => null,
-    };
+        RequireUnshared(endPoint);
+        var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        try
+        {
+            if (endPoint.Address.Equals(IPAddress.IPv6Any))
+            {
+                socket.DualMode = true;
+            }
+
+            socket.Bind(endPoint);
+            socket.Listen(backlog);
+            return socket;
+        }
+        catch (SocketException)
+        {
+            socket.Dispose();
+            throw;
+        }
+    }
 
     // A listener on all addresses of IPv6 usually takes those of IPv4 too.
     private static bool Covers(IPAddress wide, IPAddress narrow) => wide.Equals(narrow)

@@ -60,11 +60,19 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
     public bool IsLinkedTo(ReplicaId peer) => Volatile.Read(ref _linkOf[peer.Value]) is { IsUp: true };
 
     /// <summary>Binds the port, connects to the other members, and passes on what they send.</summary>
-    /// <exception cref="PeerBindException">The port is not available; the message tells the operator why.</exception>
+    /// <exception cref="BindException">The port is not available; the message tells the operator why.</exception>
     public void Start(IPeerObserver observer)
     {
         Invariant.Check(_listener is null && !_stopping.IsCancellationRequested);
-        _listener = Bind(_context.Options.Listen);
+        try
+        {
+            _listener = FreePorts.Listen(_context.Options.Listen);
+        }
+        catch (SocketException exception)
+        {
+            throw new BindException("the other members", _context.Options.Listen, exception);
+        }
+
         _endPoint = (IPEndPoint)_listener.LocalEndPoint!;
         _context.Handshake.Port = (ushort)_endPoint.Port;
         PeerLog.Listening(_context.Logger, _context.Options.Self, _context.Options.Cluster, _endPoint);
@@ -161,28 +169,6 @@ public sealed partial class TcpPeerTransport : IPeerTransport, IAsyncDisposable
     {
         await StopAsync();
         _stopping.Dispose();
-    }
-
-    private static Socket Bind(IPEndPoint endPoint)
-    {
-        var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
-        try
-        {
-            if (endPoint.Address.Equals(IPAddress.IPv6Any))
-            {
-                socket.DualMode = true;
-            }
-
-            FreePorts.RequireUnshared(endPoint);
-            socket.Bind(endPoint);
-            socket.Listen();
-            return socket;
-        }
-        catch (SocketException exception)
-        {
-            socket.Dispose();
-            throw PeerBindException.For(endPoint, exception);
-        }
     }
 
     private void DropUnlinked(ReplicaId to)

@@ -40,8 +40,6 @@ public sealed class ExceptionTests(TwoSilos silos) : IClassFixture<TwoSilos>
             new ZnodeBatchException(CoordErrorCode.NoNode, "/a", 2),
             new ZnodeHistoryLostException("/a", 7),
             new DiskException(DiskError.NoSpace, "write", "/a", "full"),
-            new Orleans.Coord.Tcp.PeerBindException("taken", new IOException("in use")),
-            new Orleans.Coord.Gateway.GatewayBindException("taken", new IOException("in use")),
         ];
 
         // Any other one must be without values of its own, or the comparison proves nothing.

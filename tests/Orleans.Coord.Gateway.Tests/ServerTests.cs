@@ -38,7 +38,7 @@ public sealed class ServerTests
         await using var second = new GatewayServer(
             new GatewayOptions { EndPoint = first.Server.EndPoint }, new FakeFrontend(), new TestLog());
 
-        var exception = await Assert.ThrowsAsync<GatewayBindException>(() => second.StartAsync());
+        var exception = await Assert.ThrowsAsync<BindException>(() => second.StartAsync());
         int port = first.Server.EndPoint.Port;
         Assert.Equal(
             $"Cannot listen for clients on 127.0.0.1:{port}: port {port} is in use by another program: " +
@@ -55,15 +55,15 @@ public sealed class ServerTests
             new FakeFrontend(),
             new TestLog());
 
-        var exception = await Assert.ThrowsAsync<GatewayBindException>(() => server.StartAsync());
+        var exception = await Assert.ThrowsAsync<BindException>(() => server.StartAsync());
         Assert.Contains("this machine has no address 192.0.2.1", exception.Message);
     }
 
     [Fact]
     public void A_forbidden_port_is_a_sentence_with_the_remedy()
     {
-        var exception = GatewayBindException.For(
-            new IPEndPoint(IPAddress.Any, 80), new SocketException((int)SocketError.AccessDenied));
+        var exception = new BindException(
+            "clients", new IPEndPoint(IPAddress.Any, 80), new SocketException((int)SocketError.AccessDenied));
         Assert.Contains("choose a port above 1023", exception.Message);
     }
 

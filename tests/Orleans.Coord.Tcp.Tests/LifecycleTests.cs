@@ -45,7 +45,7 @@ public sealed class LifecycleTests
         Assert.Equal(
             $"Cannot listen for the other members on 127.0.0.1:{port}: port {port} is in use by another program: " +
             "stop it, or choose another port.",
-            Assert.Throws<PeerBindException>(() => second.Start()).Message);
+            Assert.Throws<BindException>(() => second.Start()).Message);
     }
 
     [Fact]
@@ -56,13 +56,14 @@ public sealed class LifecycleTests
             Listen = new IPEndPoint(IPAddress.Parse("192.0.2.1"), 0),
         });
         Assert.Contains(
-            "this machine has no address 192.0.2.1", Assert.Throws<PeerBindException>(() => member.Start()).Message);
+            "this machine has no address 192.0.2.1", Assert.Throws<BindException>(() => member.Start()).Message);
     }
 
     [Fact]
     public void A_forbidden_port_is_a_sentence_with_the_remedy() => Assert.Contains(
         "choose a port above 1023",
-        PeerBindException.For(
+        new BindException(
+            "the other members",
             new IPEndPoint(IPAddress.Any, 80), new SocketException((int)SocketError.AccessDenied)).Message);
 
     [Fact]

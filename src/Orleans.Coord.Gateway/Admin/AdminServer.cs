@@ -50,7 +50,7 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
     public IPEndPoint EndPoint => (IPEndPoint)_listener.EndPoint;
 
     /// <summary>Starts to serve.</summary>
-    /// <exception cref="GatewayBindException">The port is not available; the message tells the operator
+    /// <exception cref="BindException">The port is not available; the message tells the operator
     /// why.</exception>
     public async Task StartAsync(CancellationToken cancellationToken)
     {
@@ -61,7 +61,7 @@ internal sealed class AdminServer : IHttpApplication<HttpContext>, IAsyncDisposa
         }
         catch (Exception exception) when (exception is IOException or SocketException)
         {
-            throw GatewayBindException.For(EndPoint, exception);
+            throw new BindException("clients", EndPoint, exception);
         }
     }
 

@@ -61,7 +61,7 @@ internal static class SiloGateway
         {
             await binding;
         }
-        catch (GatewayBindException e)
+        catch (BindException e)
         {
             throw new StartupException(e.Message, e);
         }

@@ -85,7 +85,7 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
             _links!.Start(replica.Pump);
             _agreeing = KeepAddressesAsync(replica, _links);
         }
-        catch (PeerBindException e)
+        catch (BindException e)
         {
             throw new StartupException(e.Message, e);
         }

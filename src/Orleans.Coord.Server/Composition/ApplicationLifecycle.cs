@@ -2,7 +2,6 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Runtime.Figures;
 using Orleans.Coord.Server.Owner;
@@ -146,7 +145,7 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
         }
         catch (StartupException e)
         {
-            if (e.InnerException is GatewayBindException && !Description.OrleansNeedsTree)
+            if (e.InnerException is BindException && !Description.OrleansNeedsTree)
             {
                 // The silo still serves grains, and may own the log.
                 OwnerLog.NoPort(_logger, e);

@@ -171,7 +171,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
         {
             await _carrier.StartAsync();
         }
-        catch (GatewayBindException)
+        catch (BindException)
         {
             await StopCarrierAsync();
         }

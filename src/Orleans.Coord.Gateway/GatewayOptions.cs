@@ -73,15 +73,6 @@ public sealed record GatewayOptions
     /// <summary>The same limit as a number of requests.</summary>
     public int MaxOutstandingRequestsOfConnection { get; init; } = 4096;
 
-    /// <summary>
-    /// While this many requests of all connections together wait to be executed, each may have only a few
-    /// (ZooKeeper's <c>globalOutstandingLimit</c>); 0 for no limit.
-    /// </summary>
-    public int MaxOutstandingRequestsOfAll { get; init; } = 65_536;
-
-    /// <summary>The budget for all requests that are not executed yet. A large one waits for room.</summary>
-    public long MaxLargeRequestsBytes { get; init; } = 100 * 1024 * 1024;
-
     /// <summary>Whether to free the spare buffers of large requests soon. Large writes are slower then.</summary>
     public bool SavesMemory { get; init; }
 
@@ -90,12 +81,6 @@ public sealed record GatewayOptions
 
     /// <summary>While half of this is unsent to a connection, its requests are not served.</summary>
     public int UnsentBytesToPause { get; init; } = 1024 * 1024;
-
-    /// <summary>
-    /// The budget for replies and events that are not sent yet; 0 for no limit. From half of it on, large replies wait,
-    /// and clients that do not read are disconnected.
-    /// </summary>
-    public long UnsentBytesOfAll { get; init; } = 512L * 1024 * 1024;
 
     /// <summary>How long a client may take to send its first frame.</summary>
     public TimeSpan HandshakeTimeout { get; init; } = TimeSpan.FromSeconds(10);

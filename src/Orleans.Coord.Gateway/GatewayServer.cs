@@ -55,8 +55,8 @@ public sealed partial class GatewayServer : IAsyncDisposable
         var counters = new GatewayCounters();
         var connections = new ConnectionTable(options.MaxConnections, options.MaxConnectionsPerAddress);
         (int, int) Ports() => (EndPoint.Port, TlsEndPoint?.Port ?? -1);
-        ClientBudgets budgets = (frontend as IBudgetedFrontend)?.Budgets
-            ?? new(options.MaxLargeRequestsBytes, options.UnsentBytesOfAll, options.MaxOutstandingRequestsOfAll);
+        // A carrier has no budgets, because the replica's silo counts what its connections hold.
+        ClientBudgets budgets = (frontend as IBudgetedFrontend)?.Budgets ?? new(requestBytes: 0, replyBytes: 0);
         var reports = new ReportSource(options, counters, connections, budgets, new TraceMask(), report, Ports);
         var pools = new BufferPools();
         _context = new GatewayContext(
@@ -104,9 +104,6 @@ public sealed partial class GatewayServer : IAsyncDisposable
 
     /// <summary>The silo's namespaces, for clients and the admin port; null while it carries none.</summary>
     internal Func<INamespaceAdmin?> Namespaces { get; init; } = static () => null;
-
-    /// <summary>What all connections hold.</summary>
-    internal ClientBudgets Budgets => _context.Budgets;
 
     /// <summary>What reports are made from.</summary>
     internal ReportSource Reports { get; }
@@ -351,12 +348,6 @@ public sealed partial class GatewayServer : IAsyncDisposable
                 {
                     connection.EnforceDeadline(now);
                     connection.ReportReading();
-                }
-
-                if (_context.Frontend is not IBudgetedFrontend)
-                {
-                    // Otherwise the replica does it.
-                    _context.Budgets.Sweep(now);
                 }
             }
         }

@@ -144,7 +144,7 @@ public sealed class BackPressureTests
     public async Task A_client_that_never_reads_is_closed_with_a_reason()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(
-            new GatewayOptions { UnsentBytesOfAll = 16 * 1024 * 1024 });
+            budgets: FakeFrontend.NewBudgets(replyBytes: 16 * 1024 * 1024));
         using TestClient lazy = await gateway.ConnectAsync();
         IClientConnection connection = Assert.Single(gateway.Frontend.Connections);
         byte[] announcement = Wire.Request(-1);

@@ -67,7 +67,8 @@ public sealed class CostlyAnswerTests
     public async Task Unread_answers_to_words_count_for_the_limit_on_unsent_bytes()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(
-            _options with { UnsentBytesOfAll = 1_500_000, DrainTimeout = TimeSpan.FromHours(1) }, WithLongDump());
+            _options with { DrainTimeout = TimeSpan.FromHours(1) }, WithLongDump(),
+            budgets: FakeFrontend.NewBudgets(replyBytes: 1_500_000));
         using TestClient first = await gateway.OpenAsync(2048), second = await gateway.OpenAsync(2048);
         foreach (TestClient asker in (TestClient[])[first, second])
         {

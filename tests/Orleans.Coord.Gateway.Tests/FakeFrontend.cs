@@ -9,7 +9,7 @@ namespace Orleans.Coord.Gateway.Tests;
 /// A replica that answers every request with a reply header and the request's own body. Turns exclude each other,
 /// flushes do not, as in the real hosts.
 /// </summary>
-internal sealed class FakeFrontend : ICoordFrontend
+internal sealed class FakeFrontend(ClientBudgets? budgets = null) : IBudgetedFrontend
 {
     public const int SessionTimeoutMs = 10_000;
 
@@ -18,6 +18,8 @@ internal sealed class FakeFrontend : ICoordFrontend
     private readonly List<(IClientConnection Connection, ClientFrames Frames)> _held = [];
     private long _sessions;
     private long _zxid;
+
+    public ClientBudgets Budgets { get; } = budgets ?? NewBudgets();
 
     /// <summary>Takes the place of the answer to a request, if set: connection, frame without its length.</summary>
     public Action<IClientConnection, byte[]>? OnRequest { get; set; }
@@ -41,6 +43,10 @@ internal sealed class FakeFrontend : ICoordFrontend
     public ConcurrentQueue<int> Batches { get; } = new();
 
     public int Requests => Batches.Sum();
+
+    public static ClientBudgets NewBudgets(
+        long requestBytes = 100 << 20, long replyBytes = 512 << 20, int requests = 65_536) =>
+        new(requestBytes, replyBytes, requests);
 
     public void Connect(IClientConnection connection, ConnectRequest request)
     {

@@ -1,4 +1,5 @@
 using System.Net;
+using Orleans.Coord.Replication;
 using Orleans.Coord.Runtime.Dashboard;
 
 namespace Orleans.Coord.Gateway.Tests;
@@ -6,16 +7,21 @@ namespace Orleans.Coord.Gateway.Tests;
 /// <summary>A gateway on a free port, in front of a fake replica.</summary>
 internal sealed class GatewayFixture : IAsyncDisposable
 {
+    private readonly Timer _sweeper;
+
     private GatewayFixture(
         GatewayOptions options, FakeReport? report, ISnapshotAdmin? snapshots, IAdminAuthority? authority,
-        ITreeReader? tree)
+        ITreeReader? tree, ClientBudgets? budgets)
     {
+        Frontend = new(budgets);
+        // A real replica sweeps its budgets in its turns.
+        _sweeper = new(_ => Frontend.Budgets.Sweep(Environment.TickCount64), null, 1000, 1000);
         Server = new GatewayServer(
             options with { EndPoint = new IPEndPoint(IPAddress.Loopback, 0) }, Frontend, Log, report, snapshots,
             authority, tree is null ? null : SiloDashboard.Of(tree));
     }
 
-    public FakeFrontend Frontend { get; } = new();
+    public FakeFrontend Frontend { get; }
 
     public TestLog Log { get; } = new();
 
@@ -23,9 +29,9 @@ internal sealed class GatewayFixture : IAsyncDisposable
 
     public static async Task<GatewayFixture> StartAsync(
         GatewayOptions? options = null, FakeReport? report = null, ISnapshotAdmin? snapshots = null,
-        IAdminAuthority? authority = null, ITreeReader? tree = null)
+        IAdminAuthority? authority = null, ITreeReader? tree = null, ClientBudgets? budgets = null)
     {
-        var fixture = new GatewayFixture(options ?? new GatewayOptions(), report, snapshots, authority, tree);
+        var fixture = new GatewayFixture(options ?? new GatewayOptions(), report, snapshots, authority, tree, budgets);
         await fixture.Server.StartAsync();
         return fixture;
     }
@@ -52,5 +58,9 @@ internal sealed class GatewayFixture : IAsyncDisposable
         Assert.Equal(99, Wire.Xid(reply));
     }
 
-    public ValueTask DisposeAsync() => Server.DisposeAsync();
+    public async ValueTask DisposeAsync()
+    {
+        await _sweeper.DisposeAsync();
+        await Server.DisposeAsync();
+    }
 }

@@ -5,13 +5,13 @@ namespace Orleans.Coord.Gateway.Tests;
 /// <summary>The limits on all connections together.</summary>
 public sealed class LoadLimitTests
 {
-    private static readonly GatewayOptions _littleRoom = new() { MaxLargeRequestsBytes = 250_000 };
+    private readonly ClientBudgets _littleRoom = FakeFrontend.NewBudgets(requestBytes: 250_000);
 
     [Fact]
     public async Task Requests_of_many_connections_are_all_answered_under_a_small_limit()
     {
         await using GatewayFixture gateway = await GatewayFixture.StartAsync(
-            new GatewayOptions { MaxOutstandingRequestsOfAll = 3 });
+            budgets: FakeFrontend.NewBudgets(requests: 3));
         TestClient[] clients = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => gateway.ConnectAsync()));
         await Task.WhenAll(clients.Select(async client =>
         {
@@ -30,18 +30,18 @@ public sealed class LoadLimitTests
     [Fact]
     public async Task A_large_request_without_room_is_not_read_until_there_is_some_and_small_ones_pass()
     {
-        await using GatewayFixture gateway = await GatewayFixture.StartAsync(_littleRoom);
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(budgets: _littleRoom);
         using TestClient first = await gateway.ConnectAsync();
         using TestClient second = await gateway.ConnectAsync();
         gateway.Frontend.Hold = true;
         await first.SendAsync(Wire.Request(1, bodyBytes: 200_000));
         await Eventually.TrueAsync(() => gateway.Frontend.Requests == 1, "the first is under way");
-        long waits = gateway.Server.Budgets.Waits;
+        long waits = gateway.Frontend.Budgets.Waits;
         Task sending = second.SendAsync(Wire.Request(2, bodyBytes: 140_000));
-        await Eventually.TrueAsync(() => gateway.Server.Budgets.Waits > waits, "the second waits");
+        await Eventually.TrueAsync(() => gateway.Frontend.Budgets.Waits > waits, "the second waits");
         gateway.Frontend.Hold = false;
         await gateway.AssertHealthyAsync();
-        Assert.InRange(gateway.Server.Budgets.Requests.Bytes, 1, 250_000);
+        Assert.InRange(gateway.Frontend.Budgets.Requests.Bytes, 1, 250_000);
 
         gateway.Frontend.ReleaseHeld();
         await sending;
@@ -53,12 +53,12 @@ public sealed class LoadLimitTests
     [InlineData(true)]
     public async Task A_client_that_does_not_finish_its_request_or_does_not_read_loses_the_room(bool finishes)
     {
-        await using GatewayFixture gateway = await GatewayFixture.StartAsync(_littleRoom);
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(budgets: _littleRoom);
         using TestClient stalled = await gateway.ConnectAsync();
         IClientConnection connection = Assert.Single(gateway.Frontend.Connections);
         gateway.Frontend.Hold = true;
         await stalled.SendAsync(Wire.Request(1, bodyBytes: 200_000).AsMemory(..^(finishes ? 0 : 1)));
-        await Eventually.TrueAsync(() => gateway.Server.Budgets.Requests.IsShort, "the request has its room");
+        await Eventually.TrueAsync(() => gateway.Frontend.Budgets.Requests.IsShort, "the request has its room");
         gateway.Frontend.Turn(() => gateway.Frontend.Reply(connection, new byte[finishes ? 16 << 20 : 8]));
 
         using TestClient other = await gateway.ConnectAsync();
@@ -71,7 +71,7 @@ public sealed class LoadLimitTests
     [Fact]
     public async Task The_room_of_a_large_request_that_never_came_whole_is_given_back()
     {
-        await using GatewayFixture gateway = await GatewayFixture.StartAsync(_littleRoom);
+        await using GatewayFixture gateway = await GatewayFixture.StartAsync(budgets: _littleRoom);
         using (TestClient half = await gateway.ConnectAsync())
         {
             await half.SendAsync(Wire.Request(1, bodyBytes: 200_000).AsMemory(0, 100_000));

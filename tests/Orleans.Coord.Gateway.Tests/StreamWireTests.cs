@@ -61,13 +61,13 @@ public sealed class StreamWireTests : IAsyncDisposable
     public async Task Unread_replies_count_until_the_connection_breaks_or_the_gateway_stops(bool breaks)
     {
         await _requests.Writer.WriteAsync((byte[])[.. Wire.ConnectFrame(), .. Wire.Request(1, bodyBytes: 500_000)]);
-        await Eventually.TrueAsync(() => _gateway.Budgets.Replies.Bytes > 400_000, "the reply to count");
+        await Eventually.TrueAsync(() => _gateway.Reports.Budgets.Replies.Bytes > 400_000, "the reply to count");
         Replication.IClientConnection served = Assert.Single(_frontend.Connections);
         Assert.Equal(("192.0.2.1:7", ("x509", "CN=a")), ($"{served.RemoteEndPoint}", served.TransportIdentities[0]));
 
         await (breaks ? _broken.CancelAsync() : _gateway.StopAsync());
         await _serving.WaitAsync(Eventually.Patience);
-        Assert.Equal((0, 0, 1), (_gateway.Budgets.Replies.Bytes, _gateway.Connections, _frontend.Gone.Count));
+        Assert.Equal((0, 0, 1), (_gateway.Reports.Budgets.Replies.Bytes, _gateway.Connections, _frontend.Gone.Count));
     }
 
     public async ValueTask DisposeAsync()

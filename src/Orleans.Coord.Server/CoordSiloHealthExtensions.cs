@@ -25,9 +25,9 @@ public static class CoordSiloHealthExtensions
             HealthCheckContext context, CancellationToken cancellationToken = default)
         {
             string? why = status.CurrentStatus == SiloStatus.Active ? null : $"the silo is {status.CurrentStatus}";
-            if (why is null && silo is { Replica: { } replica, Description: { Storage: { } storage } description })
+            if (why is null && silo is { Replica: { } replica, Description: { Storage: not null } description })
             {
-                var report = new ReplicaReport(replica, description.Settings, new() { Storage = storage });
+                var report = new ReplicaReport(replica, description.Settings, new());
                 why = new SiloReading(source: null, await report.TryReadAlwaysAsync(ReportParts.None))
                     .WhyNotReady(excludesSpace: true);
             }

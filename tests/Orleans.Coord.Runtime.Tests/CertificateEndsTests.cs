@@ -68,7 +68,7 @@ public sealed class CertificateEndsTests : IDisposable
         Assert.Equal([("clients", 100)], Days());
     }
 
-    private (string, int)[] Days() => [.. StorageFigures.Certificates(_settings)
+    private (string, int)[] Days() => [.. CertificateEnds.Of(_settings)
         .Select(one => (one.Use, (int)Math.Round((one.End - _now.UtcDateTime).TotalDays)))];
 
     private string Save(params string[] certificates)

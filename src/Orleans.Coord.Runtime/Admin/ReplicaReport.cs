@@ -14,8 +14,8 @@ namespace Orleans.Coord.Runtime.Admin;
 /// Answers what the four-letter words and the admin server ask about the replica. It reads the replica in one of its
 /// turns.
 /// </summary>
-internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, SiloSurroundings surroundings)
-    : IServerReport
+internal sealed class ReplicaReport(
+    ReplicaHost host, CoordSettings settings, SiloEnvironment environment, IMemberLinks? links = null) : IServerReport
 {
     private readonly ReplicaPump _pump = host.Pump;
 
@@ -56,19 +56,18 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
         Figure[] ofGrid = host.Grid is { } grid ? await grid.MeasureAsync() : [];
         return server with
         {
-            Configuration = Configuration(server),
+            Configuration = Complete(server.Configuration),
             LastSnapshot = snapshot,
             Figures =
             [
                 .. server.Figures,
-                .. surroundings.LinkCounters() is { } links ? ReplicaFigures.OfLinks(links)
-                    : surroundings.GrainLinkDrops() is { } drops ? [ReplicaFigures.Dropped(drops)] : [],
-                ReplicaFigures.OfGrains(surroundings.GrainRefusals()),
-                .. ReplicaFigures.OfCluster(surroundings.IsInCluster()),
+                .. links?.Figures ?? [],
+                ReplicaFigures.OfGrains(environment.GrainRefusals()),
+                .. ReplicaFigures.OfCluster(environment.IsInCluster()),
                 .. host.Archiver?.Figures ?? [],
                 .. host.NamespaceFigures(),
                 .. ofGrid,
-                .. StorageFigures.Of(host.Directory, surroundings, snapshot, settings),
+                .. StorageFigures.Of(host.Directory, host.Storage, snapshot, settings),
             ],
         };
     }
@@ -145,19 +144,17 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
         return lines;
     }
 
-    private ServerConfiguration Configuration(ServerStatistics server) => new()
+    private ServerConfiguration Complete(ServerConfiguration ofGroup) => ofGroup with
     {
-        DataDirectory = surroundings.Storage.Path,
+        DataDirectory = host.Storage.Path,
         DataDirectoryBytes = host.Directory.SnapshotBytes,
-        LogDirectory = surroundings.Storage.Path,
+        LogDirectory = host.Storage.Path,
         LogDirectoryBytes = host.Directory.LogBytes,
         TickTimeMs = settings.TickTimeMs,
         MinSessionTimeoutMs = settings.MinTimeout,
         MaxSessionTimeoutMs = settings.MaxTimeout,
         ServerId = settings.HasMembers ? settings.ReplicaId : 0,
         Members = settings.Members,
-        More = server.Configuration.More,
-        Membership = server.Configuration.Membership,
     };
 
     private SnapshotReport? LastSnapshot()
@@ -169,7 +166,7 @@ internal sealed class ReplicaReport(ReplicaHost host, CoordSettings settings, Si
 
         // A snapshot from before this start is as old as its file, if there is a file.
         DateTimeOffset? time = host.Watch.Snapshots.NewestTime;
-        if (time is null && surroundings.Storage.Disk is NativeDisk)
+        if (time is null && host.Storage.Disk is NativeDisk)
         {
             var file = new FileInfo(host.Directory.FileOf(latest));
             time = file.Exists ? file.LastWriteTimeUtc : null;

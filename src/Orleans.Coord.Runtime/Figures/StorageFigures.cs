@@ -1,5 +1,5 @@
 using Orleans.Coord.Gateway;
-using Orleans.Coord.Runtime.Admin;
+using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Wal;
 using static Orleans.Coord.Gateway.FigureKind;
 
@@ -14,7 +14,7 @@ internal static class StorageFigures
 
     /// <summary>All these figures.</summary>
     public static IEnumerable<Figure> Of(
-        DataDirectory directory, SiloSurroundings surroundings, SnapshotReport? snapshot, CoordSettings settings)
+        DataDirectory directory, ReplicaStorage storage, SnapshotReport? snapshot, CoordSettings settings)
     {
         List<Figure> figures =
         [
@@ -38,7 +38,7 @@ internal static class StorageFigures
             });
         }
 
-        if (surroundings.IsStorageAnswering() is { } isAnswering)
+        if (storage.Disk is RecordDisk { IsAnswering: var isAnswering })
         {
             figures.Add(new(
                 "coord_storage_answering", Gauge, "1 if the database with the log answers.",
@@ -46,10 +46,10 @@ internal static class StorageFigures
         }
         else
         {
-            AddDisk(figures, surroundings, settings);
+            AddDisk(figures, storage, settings);
         }
 
-        foreach ((string use, DateTime end) in Certificates(settings))
+        foreach ((string use, DateTime end) in CertificateEnds.Of(settings))
         {
             figures.Add(new(
                 "coord_certificate_end", Gauge, "Expiry time of a certificate, seconds since 1970.",
@@ -62,15 +62,11 @@ internal static class StorageFigures
         return figures;
     }
 
-    /// <inheritdoc cref="CertificateEnds.Of"/>
-    public static IEnumerable<(string Use, DateTime End)> Certificates(CoordSettings settings) =>
-        CertificateEnds.Of(settings);
-
-    private static void AddDisk(List<Figure> figures, SiloSurroundings surroundings, CoordSettings settings)
+    private static void AddDisk(List<Figure> figures, ReplicaStorage storage, CoordSettings settings)
     {
         try
         {
-            long free = surroundings.Storage.Disk.FreeBytes(surroundings.Storage.Path);
+            long free = storage.Disk.FreeBytes(storage.Path);
             figures.Add(new("coord_disk_free_bytes", Gauge, "Free space on the disk of the data directory.", free));
             figures.Add(new(
                 "coord_disk_reserve_bytes", Gauge, "Free space below which writes are refused, on top of the room for "

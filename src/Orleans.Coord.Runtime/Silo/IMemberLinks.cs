@@ -1,5 +1,5 @@
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
-using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.Runtime.Silo;
 
@@ -12,11 +12,8 @@ internal interface IMemberLinks
     /// <summary>The group's voters at its first start; empty for a member that joins later.</summary>
     IReadOnlyList<ReplicaId> Voters { get; }
 
-    /// <summary>What sockets have counted; null for links through grains.</summary>
-    PeerCounters? Counters => null;
-
-    /// <summary>How often links through grains had no room for messages; null for sockets.</summary>
-    long? Drops => null;
+    /// <summary>What the links have counted.</summary>
+    IEnumerable<Figure> Figures => [];
 
     /// <summary>Whether an envelope for a member could be sent right now; null if this is not known.</summary>
     bool? IsLinkedTo(ReplicaId member) => null;

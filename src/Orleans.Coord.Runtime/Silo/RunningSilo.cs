@@ -108,7 +108,7 @@ internal sealed class RunningSilo : IAsyncDisposable
                 ? new(replica.Pump, replica.Directory, storage.Disk, settings, replica.PeerSettings)
                 : null;
             GatewayServer? gateway = environment.HasGateway
-                ? SiloGateway.Create(settings, environment, links, replica, storage, snapshots, folder, loggers)
+                ? SiloGateway.Create(settings, environment, links, replica, snapshots, folder)
                 : null;
             replica.Watch.IsLinkedTo = member => links?.IsLinkedTo(member);
             ReplicaOptions options = ReplicaHost.OptionsOf(settings, settings.Replica, voters) with
@@ -247,7 +247,7 @@ internal sealed class RunningSilo : IAsyncDisposable
     {
         var oversight = new Oversight(
             loggers.CreateLogger("Orleans.Coord.Replica"), replica.Meters, storage.Path,
-            () => StorageFigures.Certificates(settings), TimeProvider.System)
+            () => CertificateEnds.Of(settings), TimeProvider.System)
         {
             ClocksFarOff = () => replica.AskAsync(WrongClocksToReport),
             IsInStore = storage.Disk is RecordDisk,

@@ -4,7 +4,6 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Runtime.Admin;
 using Orleans.Coord.Runtime.Dashboard;
-using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Runtime.Silo;
 
@@ -16,30 +15,19 @@ internal static class SiloGateway
     /// <param name="environment">What the silo is part of.</param>
     /// <param name="links">The replica's links, for their counters; null if it has none.</param>
     /// <param name="replica">The silo's replica.</param>
-    /// <param name="storage">Where the data are.</param>
     /// <param name="snapshots">Takes and restores snapshots; null for a server that cannot.</param>
     /// <param name="folder">The silo's own folder; null if it has none.</param>
-    /// <param name="loggers">For the gateway.</param>
     public static GatewayServer Create(
         CoordSettings settings, SiloEnvironment environment, IMemberLinks? links, ReplicaHost replica,
-        ReplicaStorage storage, SnapshotAdmin? snapshots, string? folder, ILoggerFactory loggers)
+        SnapshotAdmin? snapshots, string? folder)
     {
-        var surroundings = new SiloSurroundings
-        {
-            Storage = storage,
-            LinkCounters = () => links?.Counters,
-            GrainLinkDrops = () => links?.Drops,
-            GrainRefusals = environment.GrainRefusals,
-            IsInCluster = environment.IsInCluster,
-            IsStorageAnswering = () => (storage.Disk as RecordDisk)?.IsAnswering,
-        };
         return new GatewayServer(
             OptionsOf(settings, ListenAddress.Parse(settings)) with
             {
                 OpenStream = replica.Sockets.Open,
                 Key = environment.Key,
             },
-            replica.Pump, loggers, new ReplicaReport(replica, settings, surroundings), snapshots,
+            replica.Pump, replica.Loggers, new ReplicaReport(replica, settings, environment, links), snapshots,
             AdminAuthority.Of(settings, folder, () => replica), SiloDashboard.Of(new ReplicaTreeReader(replica.Pump)))
         {
             Namespaces = () => replica.Namespaces,

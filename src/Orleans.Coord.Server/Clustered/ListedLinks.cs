@@ -2,7 +2,9 @@ using System.Net;
 using System.Net.Sockets;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Consensus;
+using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
+using Orleans.Coord.Runtime.Figures;
 using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Tcp;
@@ -27,7 +29,7 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
 
     public IReadOnlyList<ReplicaId> Voters => _settings.Join ? [] : [.. members.ById.Keys];
 
-    public PeerCounters? Counters => _links?.Counters;
+    public IEnumerable<Figure> Figures => _links is null ? [] : ReplicaFigures.OfLinks(_links.Counters);
 
     public bool? IsLinkedTo(ReplicaId member) => _links?.IsLinkedTo(member);
 

@@ -8,6 +8,7 @@ using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Runtime.Figures;
 using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Wal;
@@ -34,7 +35,7 @@ internal sealed class MemberHost(
 
     public IReadOnlyList<ReplicaId> Voters => keeper.FirstVoters(space);
 
-    public long? Drops => _links?.Drops;
+    public IEnumerable<Figure> Figures => _links is null ? [] : [ReplicaFigures.Dropped(_links.Drops)];
 
     /// <summary>The replica as its grain sees it; null unless it is linked.</summary>
     public LocalReplica? Local { get; private set; }

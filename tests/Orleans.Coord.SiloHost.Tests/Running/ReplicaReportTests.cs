@@ -12,7 +12,6 @@ public sealed class ReplicaReportTests : IAsyncDisposable
     private readonly RecordDisk _disk;
     private readonly ReplicaHost _host;
     private readonly ReplicaReport _report;
-    private bool? _isAnswering = true;
 
     public ReplicaReportTests()
     {
@@ -21,10 +20,7 @@ public sealed class ReplicaReportTests : IAsyncDisposable
         var storage = new ReplicaStorage(_disk, "/coord/replica-1");
         _host = ReplicaHost.Open(settings, storage, new TestLog());
         _host.Start(ReplicaHost.OptionsOf(settings, settings.Replica, [settings.Replica]), null);
-        _report = new ReplicaReport(_host, settings, new SiloSurroundings
-        {
-            Storage = storage, IsStorageAnswering = () => _isAnswering,
-        });
+        _report = new ReplicaReport(_host, settings, new SiloEnvironment());
     }
 
     [Fact]
@@ -56,7 +52,9 @@ public sealed class ReplicaReportTests : IAsyncDisposable
     {
         await _host.Pump.Serving;
         Assert.Equal(1, Find(await ReadAsync(), "coord_storage_answering").Value);
-        _isAnswering = false;
+        _records.IsAway = true;
+        await _host.AskAsync(replica => replica.ChangeMembers(new Tree.ReconfigRequest(null, "9", null, -1)));
+        await Eventually.TrueAsync(() => !_disk.IsAnswering, "a write to fail");
         ServerStatistics server = await ReadAsync();
         Assert.Equal(0, Find(server, "coord_storage_answering").Value);
     }

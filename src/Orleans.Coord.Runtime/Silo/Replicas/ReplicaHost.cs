@@ -56,7 +56,6 @@ internal sealed class ReplicaHost : IAsyncDisposable
     private SnapshotMetadata? _replayed;
     private IReadOnlyList<ZxidGap> _gaps = [];
     private long _openTicks;
-    private bool _isInRecords;
 
     private ReplicaHost(
         CoordSettings settings, DataDirectory directory, SiloMeters meters, ILoggerFactory loggers, TimeProvider time,
@@ -87,6 +86,9 @@ internal sealed class ReplicaHost : IAsyncDisposable
 
     /// <summary>Its data, which this process owns.</summary>
     public DataDirectory Directory { get; }
+
+    /// <summary>Where they are.</summary>
+    public required ReplicaStorage Storage { get; init; }
 
     /// <summary>The audit log; null if it is off.</summary>
     public AuditLog? Audit { get; }
@@ -155,7 +157,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
                 _tree = owned is null ? ReadTree(directory) : Task.FromResult<CoordStateMachine?>(owned.Tree),
                 _replayed = owned?.End,
                 _gaps = owned?.Gaps ?? [],
-                _isInRecords = storage.Disk is RecordDisk,
+                Storage = storage,
                 _openTicks = Stopwatch.GetTimestamp() - begun,
             };
         }
@@ -174,7 +176,7 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <exception cref="StartupException">It should join, but its data are those of a group of its own.</exception>
     public void Start(ReplicaOptions options, IPeerTransport? links, bool joins = false, SharedOwnerClock? owner = null)
     {
-        if (_isInRecords)
+        if (Storage.Disk is RecordDisk)
         {
             options = options with
             {

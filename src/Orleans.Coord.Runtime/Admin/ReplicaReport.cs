@@ -65,7 +65,7 @@ internal sealed class ReplicaReport(
                 ReplicaFigures.OfGrains(environment.GrainRefusals()),
                 .. ReplicaFigures.OfCluster(environment.IsInCluster()),
                 .. host.Archiver?.Figures ?? [],
-                .. host.NamespaceFigures(),
+                .. host.Namespaces?.Figures() ?? [],
                 .. ofGrid,
                 .. StorageFigures.Of(host.Directory, host.Storage, snapshot, settings),
             ],

@@ -137,7 +137,7 @@ internal sealed class GridSilo(
     {
         // Until it serves, it has the catalog of its last snapshot. That is safe, but would start former members.
         await Task.WhenAny(replica.Pump.Serving, Task.Delay(_rootStart, stop));
-        (replica.Namespaces, replica.NamespaceFigures) = (Admin, Admin.Figures);
+        replica.Namespaces = Admin;
         replica.Pump.AfterTurn = _pace.AfterTurn;
         var root = new RootTree(replica);
         var planner = new PlannerLoop(
@@ -147,7 +147,6 @@ internal sealed class GridSilo(
             RepeatAsync(planner.RunOnceAsync, stop), RepeatAsync(cancel => FollowAsync(root, cancel), stop),
             Backups is null ? Task.CompletedTask : RepeatAsync(cancel => Backups.RunOnceAsync(root, cancel), stop));
 
-        replica.NamespaceFigures = static () => [];
         replica.Namespaces = null;
         replica.Pump.AfterTurn = null;
         await Task.WhenAll(_tending.Values).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

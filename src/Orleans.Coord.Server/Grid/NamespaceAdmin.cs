@@ -2,7 +2,6 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication.Grid;
-using Orleans.Coord.Runtime.Grid;
 
 namespace Orleans.Coord.Server.Grid;
 
@@ -10,7 +9,7 @@ namespace Orleans.Coord.Server.Grid;
 /// <param name="silo">The silo's settings.</param>
 /// <param name="spaces">The namespaces that the silo knows, by name.</param>
 internal sealed class NamespaceAdmin(CoordSettings silo, IReadOnlyDictionary<string, LocalSpace> spaces)
-    : IOwnMembers
+    : INamespaceAdmin
 {
     private const int SweepEveryMs = 60_000;
 
@@ -20,7 +19,6 @@ internal sealed class NamespaceAdmin(CoordSettings silo, IReadOnlyDictionary<str
 
     public int Silo => silo.ReplicaId;
 
-    /// <summary>The metrics of all namespaces. Any thread may ask.</summary>
     public IEnumerable<Figure> Figures() => _catalog.Namespaces
         .SelectMany(space => NamespaceFigures.OfSilo(
             space, ReportsOn(space).Count > 0 ? Newest(space.Name) : null, silo.Backup.IntervalMs))

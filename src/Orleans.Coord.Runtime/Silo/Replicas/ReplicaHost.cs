@@ -126,11 +126,8 @@ internal sealed class ReplicaHost : IAsyncDisposable
     /// <summary>Writes scheduled backups until the replica ends; null for none.</summary>
     public Archiver? Archiver { get; set; }
 
-    /// <summary>The metrics of the namespaces on the same silo. Any thread may ask.</summary>
-    public Func<IEnumerable<Figure>> NamespaceFigures { get; set; } = static () => [];
-
-    /// <summary>The namespaces on the same silo, for its admin port; null while it carries none.</summary>
-    public IOwnMembers? Namespaces { get; set; }
+    /// <summary>The namespaces on the same silo, for its ports and its reports; null while it carries none.</summary>
+    public INamespaceAdmin? Namespaces { get; set; }
 
     /// <summary>Measures the whole grid; null unless this is a member of a root group that may have one.</summary>
     public GridWatch? Grid { get; private set; }

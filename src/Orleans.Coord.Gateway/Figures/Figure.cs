@@ -42,6 +42,10 @@ public sealed record Figure(string Key, FigureKind Kind, string Help, double Val
 
     /// <summary>Its key in <c>mntr</c>, without <c>zk_</c> and with its label's value if it has one.</summary>
     public string Word => Label is { } label ? $"{Key}_{label.Value}" : Key;
+
+    /// <summary>A gauge whose key ends in <c>_ms</c>. Prometheus gets it in seconds.</summary>
+    internal static Figure Duration(string key, string help, double ms) =>
+        new(key, FigureKind.Gauge, help, ms) { BaseName = key[..^"_ms".Length] + "_seconds", Scale = 0.001 };
 }
 
 /// <summary>How long something took: all measured times together.</summary>

@@ -26,10 +26,7 @@ internal sealed class BackupProgress
     /// <summary>The figures.</summary>
     public IEnumerable<Figure> Figures =>
     [
-        new("coord_backup_age_ms", Gauge, "Age of the newest state in the backup.", Age.TotalMilliseconds)
-        {
-            BaseName = "coord_backup_age_seconds", Scale = 0.001,
-        },
+        Figure.Duration("coord_backup_age_ms", "Age of the newest state in the backup.", Age.TotalMilliseconds),
         new("coord_backup_zxid", Gauge, "Newest entry in the backup.", Zxid),
         new(
             "coord_backup_sent_bytes", Counter, "Bytes that this member has written to the backup.",

@@ -22,7 +22,7 @@ internal sealed class CommitMeter(LatencyHistogram times)
     private long _stuckSince;
 
     /// <summary>Entries that were committed while this process ran.</summary>
-    public long Commits { get; private set; }
+    public long Count { get; private set; }
 
     /// <summary>Entries that this member proposed as the leader.</summary>
     public long Proposals { get; private set; }
@@ -65,7 +65,7 @@ internal sealed class CommitMeter(LatencyHistogram times)
         }
 
         bool moved = commit > _commit;
-        Commits += moved && _commit.Value > 0 ? commit - _commit : 0;
+        Count += moved && _commit.Value > 0 ? commit - _commit : 0;
         _stuckSince = commit >= last ? 0 : moved || _stuckSince == 0 ? now : _stuckSince;
         (_last, _commit) = (last, commit);
     }

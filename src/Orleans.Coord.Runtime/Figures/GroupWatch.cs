@@ -32,7 +32,6 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
         "After `coord recover --accept-rollback`, the first election needs every voter. Run that command on each, and "
         + "start them all. If one is gone for good, stop the others and delete their files ROLLBACK-*";
 
-    private readonly CommitMeter _commits = new(meters.Commit);
     private bool _hasLooked;
     private bool _hasServed;
     private bool _wasVoter;
@@ -65,20 +64,14 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
     /// <summary>Counts this member's snapshots.</summary>
     public SnapshotWatch Snapshots { get; } = new(logger, meters);
 
-    /// <summary>Entries that were committed while this process ran.</summary>
-    public long Commits => _commits.Commits;
-
-    /// <summary>Entries that this member proposed as the leader.</summary>
-    public long Proposals => _commits.Proposals;
+    /// <summary>Counts and measures the commits.</summary>
+    public CommitMeter Commits { get; } = new(meters.Commit);
 
     /// <summary>How long the leader has led; null without one.</summary>
     public long? LeaderForMs(long nowMs) => _leader == ReplicaId.None ? null : nowMs - _leaderSinceMs;
 
     /// <summary>How long there has been no leader; 0 with one.</summary>
     public long LeaderlessForMs(long nowMs) => _leader == ReplicaId.None ? nowMs - _leaderlessSinceMs : 0;
-
-    /// <summary>How long nothing has been committed while entries wait.</summary>
-    public TimeSpan CommitStuck(long timestamp) => _commits.Stuck(timestamp);
 
     /// <summary>Looks at the replica after a turn.</summary>
     /// <param name="replica">The replica after the turn.</param>
@@ -103,7 +96,7 @@ internal sealed class GroupWatch(ILogger logger, SiloMeters meters)
             Expiries.Begin(replica.Counters.Expiries);
         }
 
-        _commits.AfterTurn(raft, begun, Stopwatch.GetTimestamp());
+        Commits.AfterTurn(raft, begun, Stopwatch.GetTimestamp());
         if (raft.Role != _role)
         {
             bool stood = _role is RaftRole.Candidate or RaftRole.PreCandidate;

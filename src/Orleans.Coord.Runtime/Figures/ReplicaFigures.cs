@@ -14,20 +14,20 @@ namespace Orleans.Coord.Runtime.Figures;
 /// <summary>The figures of a replica and its group, with or without a leader. Read in one of its turns.</summary>
 internal static class ReplicaFigures
 {
-    private const double MsPerSecond = 1000;
-
     /// <summary>The state of the group, as this member sees it.</summary>
     public static IEnumerable<Figure> OfGroup(Replica replica, GroupWatch watch)
     {
         RaftNode raft = replica.Raft;
         long now = replica.Now.MonotonicMs;
-        long stuckMs = (long)watch.CommitStuck(Stopwatch.GetTimestamp()).TotalMilliseconds;
+        long stuckMs = (long)watch.Commits.Stuck(Stopwatch.GetTimestamp()).TotalMilliseconds;
         List<Figure> figures =
         [
             new("quorum_size", Gauge, "Voters of the group.", raft.Configuration.Voters.Length),
             new("looking_count", Counter, "Times that this member stood for election.", watch.Candidacies),
-            new("commit_count", Counter, "Entries committed.", watch.Commits),
-            new("proposal_count", Counter, "Entries that this member has proposed as the leader.", watch.Proposals),
+            new("commit_count", Counter, "Entries committed.", watch.Commits.Count),
+            new(
+                "proposal_count", Counter, "Entries that this member has proposed as the leader.",
+                watch.Commits.Proposals),
             new("stale_sessions_expired", Counter, "Sessions that expired.", watch.Expiries.Count),
             new(
                 "coord_has_leader", Gauge, "1 if this member knows a leader, else 0.",
@@ -41,11 +41,11 @@ internal static class ReplicaFigures
                 "coord_leader_changes", Counter, "Changes of the leader or the term.",
                 watch.LeaderChanges),
             new("coord_leader_losses", Counter, "Times that the leader was lost.", watch.LeaderLosses),
-            Seconds("coord_leaderless_ms", "Time without a leader until now.", watch.LeaderlessForMs(now)),
+            Figure.Duration("coord_leaderless_ms", "Time without a leader until now.", watch.LeaderlessForMs(now)),
             new("coord_log_last_index", Gauge, "Newest entry of the log.", raft.Log.LastIndex.Value),
             new("coord_commit_index", Gauge, "Newest entry that is committed.", raft.Log.Commit.Value),
             new("coord_applied_index", Gauge, "Newest entry that is applied.", replica.Machine.LastApplied),
-            Seconds("coord_commit_stuck_ms", "Time since the last commit, while entries wait.", stuckMs),
+            Figure.Duration("coord_commit_stuck_ms", "Time since the last commit, while entries wait.", stuckMs),
             new("coord_feature_level", Gauge, "Feature level of the group.", replica.Machine.FeatureLevel),
             new(
                 "coord_digest_agreed_zxid", Gauge, "Newest zxid at which a majority had the same state as this member.",
@@ -91,7 +91,7 @@ internal static class ReplicaFigures
 
     /// <summary>The times of the newest election, as its winner has measured them.</summary>
     public static IEnumerable<Figure> OfElection(ElectionReport? newest) =>
-        (newest?.Times ?? []).Where(static one => one.Time is not null).Select(static one => Seconds(
+        (newest?.Times ?? []).Where(static one => one.Time is not null).Select(static one => Figure.Duration(
             "coord_last_election_ms", "Duration of the newest election, by part.",
             one.Time!.Value.TotalMilliseconds) with
         {
@@ -127,7 +127,7 @@ internal static class ReplicaFigures
             new("coord_slow_requests", Counter, "Requests slower than `Coord:SlowRequestMs`.", pump.SlowRequests),
             new("coord_audit_lost_lines", Counter, "Lines missing in the audit log.", pump.LostAuditLines),
             new("coord_long_turns", Counter, "Turns of more than 50 ms.", pump.Turns.Long),
-            Seconds("coord_longest_turn_ms", "The longest turn.", pump.Turns.LongestMs),
+            Figure.Duration("coord_longest_turn_ms", "The longest turn.", pump.Turns.LongestMs),
             Refusal("replies", "Replies refused because they were too large.", counters.RefusedReplies),
             Refusal("watches", "Watches refused because of a limit.", counters.RefusedWatches),
             Refusal("identities", "Identities refused because of a connection's limit.", counters.RefusedIdentities),
@@ -305,12 +305,6 @@ internal static class ReplicaFigures
 
     private static Figure Refusal(string what, string help, long count) =>
         new("coord_refused_" + what, Counter, help, count);
-
-    private static Figure Seconds(string key, string help, double ms) => new(key, Gauge, help, ms)
-    {
-        BaseName = key[..^"_ms".Length] + "_seconds",
-        Scale = 1 / MsPerSecond,
-    };
 
     private static int Bit(bool value) => value ? 1 : 0;
 }

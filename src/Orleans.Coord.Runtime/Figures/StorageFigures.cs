@@ -10,8 +10,6 @@ namespace Orleans.Coord.Runtime.Figures;
 /// </summary>
 internal static class StorageFigures
 {
-    private const double MsPerSecond = 1000;
-
     /// <summary>All these figures.</summary>
     public static IEnumerable<Figure> Of(
         DataDirectory directory, ReplicaStorage storage, SnapshotReport? snapshot, CoordSettings settings)
@@ -24,18 +22,13 @@ internal static class StorageFigures
         if (snapshot is { TimestampMs: >= 0 })
         {
             double age = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - snapshot.TimestampMs;
-            figures.Add(new("coord_snapshot_age_ms", Gauge, "Age of the newest snapshot.", Math.Max(0, age))
-            {
-                BaseName = "coord_snapshot_age_seconds", Scale = 1 / MsPerSecond,
-            });
+            figures.Add(Figure.Duration("coord_snapshot_age_ms", "Age of the newest snapshot.", Math.Max(0, age)));
         }
 
         if (settings.Backup.To.Length > 0)
         {
-            figures.Add(new("coord_backup_interval_ms", Gauge, "Time between two backups.", settings.Backup.IntervalMs)
-            {
-                BaseName = "coord_backup_interval_seconds", Scale = 1 / MsPerSecond,
-            });
+            figures.Add(
+                Figure.Duration("coord_backup_interval_ms", "Time between two backups.", settings.Backup.IntervalMs));
         }
 
         if (storage.Disk is RecordDisk { IsAnswering: var isAnswering })

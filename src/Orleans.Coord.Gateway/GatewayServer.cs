@@ -57,7 +57,7 @@ public sealed partial class GatewayServer : IAsyncDisposable
         (int, int) Ports() => (EndPoint.Port, TlsEndPoint?.Port ?? -1);
         // A carrier has no budgets, because the replica's silo counts what its connections hold.
         ClientBudgets budgets = (frontend as IBudgetedFrontend)?.Budgets ?? new(requestBytes: 0, replyBytes: 0);
-        var reports = new ReportSource(options, counters, connections, budgets, new TraceMask(), report, Ports);
+        var reports = new ReportSource(options, counters, connections, budgets, report, Ports);
         var pools = new BufferPools();
         _context = new GatewayContext(
             options,

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
@@ -42,8 +41,8 @@ internal sealed class AdminSnapshots(ISnapshotAdmin snapshots, TimeSpan interval
 
         if (await snapshots.TakeAsync(context.RequestAborted) is not { } download)
         {
-            await AnswerAsync(
-                context, "snapshot", StatusCodes.Status500InternalServerError,
+            await context.WriteErrorAsync(
+                "snapshot", StatusCodes.Status500InternalServerError,
                 "No snapshot could be taken; the silo's log may say why.");
             return;
         }
@@ -55,7 +54,7 @@ internal sealed class AdminSnapshots(ISnapshotAdmin snapshots, TimeSpan interval
         string streaming = context.Request.Query["streaming"].ToString();
         if (streaming.Equals("false", StringComparison.OrdinalIgnoreCase))
         {
-            await AnswerAsync(context, "snapshot", StatusCodes.Status200OK, null);
+            await context.WriteErrorAsync("snapshot", StatusCodes.Status200OK, null);
             return;
         }
 
@@ -76,17 +75,16 @@ internal sealed class AdminSnapshots(ISnapshotAdmin snapshots, TimeSpan interval
         context.AllowBody(bytes: null);
         long begun = Stopwatch.GetTimestamp();
         RestoreResult result = await snapshots.RestoreAsync(context.Request.Body, context.RequestAborted);
-        if (result.Refusal is null)
-        {
-            counters.Restores.Add(Stopwatch.GetTimestamp() - begun);
-        }
-        else
+        if (result.Refusal is not null)
         {
             counters.FailedRestores.Add();
+            await context.WriteErrorAsync("restore", StatusCodes.Status409Conflict, result.Refusal);
+            return;
         }
 
-        int status = result.Refusal is null ? StatusCodes.Status200OK : StatusCodes.Status409Conflict;
-        await AnswerAsync(context, "restore", status, result.Refusal, result.LastZxid);
+        counters.Restores.Add(Stopwatch.GetTimestamp() - begun);
+        await context.WriteJsonAsync(
+            new() { ["command"] = "restore", ["error"] = null, ["last_zxid"] = result.LastZxid });
     }
 
     private async Task<bool> RefuseAsync(HttpContext context, string command, RateLimit limit)
@@ -97,23 +95,10 @@ internal sealed class AdminSnapshots(ISnapshotAdmin snapshots, TimeSpan interval
         }
 
         (limit == _restores ? counters.RestoresTooSoon : counters.TakesTooSoon).Add();
-        await AnswerAsync(
-            context, command, StatusCodes.Status429TooManyRequests,
+        await context.WriteErrorAsync(
+            command, StatusCodes.Status429TooManyRequests,
             $"Only one {command} is allowed in {interval.TotalSeconds} s (Coord:AdminSnapshotIntervalMs)");
         return true;
-    }
-
-    private static Task AnswerAsync(
-        HttpContext context, string command, int status, string? error, long? lastZxid = null)
-    {
-        var answer = new JsonObject { ["command"] = command, ["error"] = error };
-        if (lastZxid is { } zxid && error is null)
-        {
-            answer["last_zxid"] = zxid;
-        }
-
-        context.Response.StatusCode = status;
-        return context.WriteJsonAsync(answer);
     }
 
     private sealed class RateLimit(TimeSpan interval)

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Gateway;
@@ -8,7 +9,6 @@ internal sealed record ReportSource(
     GatewayCounters Counters,
     ConnectionTable Connections,
     ClientBudgets Budgets,
-    TraceMask TraceMask,
     IServerReport? Replica,
     Func<(int Plain, int Tls)> Ports)
 {
@@ -16,6 +16,12 @@ internal sealed record ReportSource(
 
     /// <summary>The line for lists of connections, sessions or watches, on all ports.</summary>
     public AnswerLine Lists { get; } = AnswerLine.ForLists();
+
+    /// <summary>
+    /// The mask that <c>gtmk</c> and <c>stmk</c> read and write. It starts as ZooKeeper's default, and has no effect
+    /// here. All copies of this record share the box.
+    /// </summary>
+    public StrongBox<long> TraceMask { get; } = new(306);
 
     /// <summary>The replica's figures, as far as the report needs them.</summary>
     public ServerStatistics Server { get; private init; } = _unasked;

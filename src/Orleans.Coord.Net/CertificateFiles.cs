@@ -100,6 +100,24 @@ internal static class CertificateFiles
         }
     }
 
+    /// <summary>
+    /// A policy for one TLS handshake or one chain. .NET builds the other side's chain before it asks a callback. By
+    /// default, it would download issuers from any address that a stranger's certificate names, and wait for them.
+    /// </summary>
+    public static X509ChainPolicy NewOfflinePolicy() => new()
+    {
+        TrustMode = X509ChainTrustMode.CustomRootTrust,
+        RevocationMode = X509RevocationMode.NoCheck,
+        DisableCertificateDownloads = true,
+    };
+
+    /// <summary>Says whose certificate is not trusted, and why.</summary>
+    public static string NotTrusted(X509Certificate shown, X509Chain? chain)
+    {
+        string why = string.Join(", ", chain?.ChainStatus.Select(static status => status.Status).Distinct() ?? []);
+        return $"its certificate '{ForLog(shown.Subject)}', issued by '{ForLog(shown.Issuer)}', is not trusted ({why})";
+    }
+
     /// <summary>A name from somebody else's certificate, made short and printable for the log.</summary>
     public static string ForLog(string name) =>
         string.Concat(name.Take(256).Select(static c => char.IsControl(c) ? '?' : c));

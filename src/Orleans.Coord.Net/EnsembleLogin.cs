@@ -1,5 +1,4 @@
 using System.Net.Security;
-using System.Security.Cryptography.X509Certificates;
 
 namespace Orleans.Coord;
 
@@ -22,7 +21,7 @@ internal static class EnsembleLogin
     public static SslClientAuthenticationOptions AsClient(EnsembleCertificate key) => new()
     {
         TargetHost = ServerName,
-        CertificateChainPolicy = NewOfflinePolicy(),
+        CertificateChainPolicy = CertificateFiles.NewOfflinePolicy(),
         LocalCertificateSelectionCallback = (_, _, _, _, _) => key.Certificate,
         RemoteCertificateValidationCallback = (_, shown, _, _) => key.Matches(shown),
     };
@@ -33,15 +32,7 @@ internal static class EnsembleLogin
         ServerCertificate = key.Certificate,
         ClientCertificateRequired = true,
         AllowTlsResume = false,
-        CertificateChainPolicy = NewOfflinePolicy(),
+        CertificateChainPolicy = CertificateFiles.NewOfflinePolicy(),
         RemoteCertificateValidationCallback = (_, shown, _, _) => key.Matches(shown),
-    };
-
-    // The chain decides nothing, but .NET builds it. A stranger's certificate must not make it download anything.
-    private static X509ChainPolicy NewOfflinePolicy() => new()
-    {
-        TrustMode = X509ChainTrustMode.CustomRootTrust,
-        RevocationMode = X509RevocationMode.NoCheck,
-        DisableCertificateDownloads = true,
     };
 }

@@ -6,14 +6,9 @@ namespace Orleans.Coord.Gateway;
 internal static class TlsFailure
 {
     /// <summary>Why a client's certificate is not trusted.</summary>
-    public static string NotTrusted(X509Certificate shown, X509Chain? chain)
-    {
-        string why = string.Join(", ", chain?.ChainStatus.Select(status => status.Status).Distinct() ?? []);
-        string subject = CertificateFiles.ForLog(shown.Subject);
-        string issuer = CertificateFiles.ForLog(shown.Issuer);
-        return $"its certificate '{subject}', issued by '{issuer}', is not trusted ({why}). Give the "
-            + "client a certificate of an authority in ClientTls:Authorities, or add its authority to that file";
-    }
+    public static string NotTrusted(X509Certificate shown, X509Chain? chain) =>
+        $"{CertificateFiles.NotTrusted(shown, chain)}. Give the client a certificate of an authority in "
+        + "ClientTls:Authorities, or add its authority to that file";
 
     /// <summary>The message for an exception of a handshake.</summary>
     /// <param name="exception">The exception.</param>

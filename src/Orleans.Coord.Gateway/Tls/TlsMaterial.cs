@@ -134,14 +134,9 @@ internal sealed class TlsMaterial
         {
             get
             {
-                var policy = new X509ChainPolicy
-                {
-                    TrustMode = X509ChainTrustMode.CustomRootTrust,
-                    RevocationMode = X509RevocationMode.NoCheck,
-                    RevocationFlag = X509RevocationFlag.ExcludeRoot,
-                    UrlRetrievalTimeout = _retrievalTimeout,
-                    DisableCertificateDownloads = true,
-                };
+                X509ChainPolicy policy = CertificateFiles.NewOfflinePolicy();
+                policy.RevocationFlag = X509RevocationFlag.ExcludeRoot;
+                policy.UrlRetrievalTimeout = _retrievalTimeout;
                 policy.CustomTrustStore.AddRange(Authorities);
                 return policy;
             }

@@ -89,14 +89,8 @@ internal static class CertificateEnds
     // The first end among the issuers. Null if there is none, or if the chain does not lead to the root.
     private static DateTime? EndOfChain(X509Certificate2 own, X509Certificate2[] intermediates, X509Certificate2? root)
     {
-        using var chain = new X509Chain();
-        chain.ChainPolicy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-            VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid,
-        };
+        using var chain = new X509Chain { ChainPolicy = CertificateFiles.NewOfflinePolicy() };
+        chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
         chain.ChainPolicy.ExtraStore.AddRange(intermediates);
         if (root is not null)
         {

@@ -113,7 +113,7 @@ public sealed class PeerCertificates
             ArgumentNullException.ThrowIfNull(handshake);
             (handshake.ServerCertificate, handshake.ServerCertificateSelectionCallback) = (null, null);
             handshake.ServerCertificateContext = _context;
-            handshake.CertificateChainPolicy = PeerTrust.NewOfflinePolicy();
+            handshake.CertificateChainPolicy = CertificateFiles.NewOfflinePolicy();
             // A resumed session has the other side's certificate without its chain.
             handshake.AllowTlsResume = false;
         }
@@ -124,7 +124,7 @@ public sealed class PeerCertificates
             ArgumentNullException.ThrowIfNull(handshake);
             (handshake.ClientCertificates, handshake.LocalCertificateSelectionCallback) = (null, null);
             handshake.ClientCertificateContext = _context;
-            handshake.CertificateChainPolicy = PeerTrust.NewOfflinePolicy();
+            handshake.CertificateChainPolicy = CertificateFiles.NewOfflinePolicy();
             handshake.AllowTlsResume = false;
         }
     }

@@ -47,17 +47,6 @@ public sealed class PeerTrust
         _intermediates = [.. options.Intermediates];
     }
 
-    /// <summary>
-    /// A policy for one TLS handshake. .NET builds the other side's chain before it asks <see cref="Refuse"/>. By
-    /// default, it would download issuers from any address that a stranger's certificate names, and wait for them.
-    /// </summary>
-    internal static X509ChainPolicy NewOfflinePolicy() => new()
-    {
-        TrustMode = X509ChainTrustMode.CustomRootTrust,
-        RevocationMode = X509RevocationMode.NoCheck,
-        DisableCertificateDownloads = true,
-    };
-
     /// <summary>Why another member's certificate is not trusted, and what to do; null if it is trusted.</summary>
     /// <param name="certificate">The certificate; null if it shows none.</param>
     /// <param name="sent">The chain that came with it. It only leads to the trusted authorities.</param>
@@ -89,7 +78,7 @@ public sealed class PeerTrust
             return "it uses an ensemble key, but this member uses Coord:PeerTls. Use the same on all members";
         }
 
-        using var chain = new X509Chain { ChainPolicy = NewOfflinePolicy() };
+        using var chain = new X509Chain { ChainPolicy = CertificateFiles.NewOfflinePolicy() };
         chain.ChainPolicy.CustomTrustStore.AddRange(_authorities);
         chain.ChainPolicy.ExtraStore.AddRange(_intermediates);
         foreach (X509ChainElement link in sent?.ChainElements.Skip(1).Take(CoordLimits.MaxIntermediates) ?? [])
@@ -102,11 +91,8 @@ public sealed class PeerTrust
             return isMember ? RefuseAsMember(shown, chain) : null;
         }
 
-        string why = string.Join(", ", chain.ChainStatus.Select(static status => status.Status).Distinct());
-        string subject = CertificateFiles.ForLog(shown.Subject);
-        string issuer = CertificateFiles.ForLog(shown.Issuer);
-        return $"its certificate '{subject}', issued by '{issuer}', is not trusted ({why}). Use a "
-            + "certificate of an authority in this member's Coord:PeerTls:CaFile, or add its authority to that file";
+        return $"{CertificateFiles.NotTrusted(shown, chain)}. Use a certificate of an authority in this member's "
+            + "Coord:PeerTls:CaFile, or add its authority to that file";
     }
 
     private string? RefuseAsMember(X509Certificate2 shown, X509Chain chain)

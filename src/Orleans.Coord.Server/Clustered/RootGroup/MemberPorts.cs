@@ -62,7 +62,7 @@ internal sealed class MemberPorts(PeerCertificates certificates)
         options.Tls = new SslClientAuthenticationOptions
         {
             TargetHost = KeyHolders.SessionName,
-            CertificateChainPolicy = PeerTrust.NewOfflinePolicy(),
+            CertificateChainPolicy = CertificateFiles.NewOfflinePolicy(),
             // Callbacks, because a client outlives a certificate that is renewed.
             LocalCertificateSelectionCallback = (_, _, _, _, _) => certificates.Current.Options.Certificate,
             RemoteCertificateValidationCallback =

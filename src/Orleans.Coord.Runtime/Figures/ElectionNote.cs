@@ -1,5 +1,5 @@
-using System.Buffers.Binary;
 using Orleans.Coord.Gateway;
+using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Runtime.Figures;
 
@@ -8,75 +8,52 @@ namespace Orleans.Coord.Runtime.Figures;
 /// </summary>
 internal static class ElectionNote
 {
-    private const int Numbers = 7;
-    private const int Bytes = Numbers * sizeof(long);
+    private const int Bytes = 7 * sizeof(long);
     private const long Unknown = -1;
     private const long MaxMicroseconds = 366L * 86_400 * 1_000_000;
 
     /// <summary>Writes elections.</summary>
     public static byte[] Write(IReadOnlyCollection<ElectionReport> elections)
     {
-        byte[] note = new byte[elections.Count * Bytes];
-        Span<byte> rest = note;
+        var note = new JuteWriter(elections.Count * Bytes);
         foreach (ElectionReport one in elections)
         {
-            foreach (long number in (ReadOnlySpan<long>)
-                [
-                    one.At.ToUnixTimeMilliseconds(), one.Term, one.Leader, one.Before, Of(one.LeaderElection),
-                    Of(one.Propagation), Of(one.Commit),
-                ])
-            {
-                BinaryPrimitives.WriteInt64BigEndian(rest, number);
-                rest = rest[sizeof(long)..];
-            }
+            note.WriteLong(one.At.ToUnixTimeMilliseconds());
+            note.WriteLong(one.Term);
+            note.WriteLong(one.Leader);
+            note.WriteLong(one.Before);
+            note.WriteLong(Of(one.LeaderElection));
+            note.WriteLong(Of(one.Propagation));
+            note.WriteLong(Of(one.Commit));
         }
 
-        return note;
+        return note.Written.ToArray();
     }
 
     /// <summary>Reads elections; null if a value is impossible.</summary>
     public static IReadOnlyList<ElectionReport>? Read(ReadOnlySpan<byte> note)
     {
-        if (note.Length % Bytes != 0)
+        List<ElectionReport> elections = [];
+        for (var reader = new JuteReader(note); !reader.Rest.IsEmpty;)
         {
-            return null;
-        }
-
-        var elections = new List<ElectionReport>(note.Length / Bytes);
-        Span<long> numbers = stackalloc long[Numbers];
-        for (; !note.IsEmpty; note = note[Bytes..])
-        {
-            for (int i = 0; i < Numbers; i++)
-            {
-                numbers[i] = BinaryPrimitives.ReadInt64BigEndian(note[(i * sizeof(long))..]);
-            }
-
-            if (ReadOne(numbers) is not { } election)
+            (long atMs, long term) = (reader.ReadLong(), reader.ReadLong());
+            (long leader, long before) = (reader.ReadLong(), reader.ReadLong());
+            long[] spans = [reader.ReadLong(), reader.ReadLong(), reader.ReadLong()];
+            bool isTime = atMs >= 0 && atMs <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+            bool isElection = term > 0 && leader is > 0 and <= byte.MaxValue && before is >= 0 and <= byte.MaxValue;
+            if (reader.Failed || !isTime || !isElection
+                || spans.AsSpan().ContainsAnyExceptInRange(Unknown, MaxMicroseconds))
             {
                 return null;
             }
 
-            elections.Add(election);
+            elections.Add(new(DateTimeOffset.FromUnixTimeMilliseconds(atMs), term, leader, before, IsOwn: false)
+            {
+                LeaderElection = Span(spans[0]), Propagation = Span(spans[1]), Commit = Span(spans[2]),
+            });
         }
 
         return elections;
-    }
-
-    private static ElectionReport? ReadOne(ReadOnlySpan<long> numbers)
-    {
-        bool isTime = numbers[0] >= 0 && numbers[0] <= DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
-        bool isElection = numbers[1] > 0 && numbers[2] is > 0 and <= byte.MaxValue
-            && numbers[3] is >= 0 and <= byte.MaxValue;
-        foreach (long span in numbers[4..])
-        {
-            isElection &= span is >= Unknown and <= MaxMicroseconds;
-        }
-
-        return !isTime || !isElection ? null : new ElectionReport(
-            DateTimeOffset.FromUnixTimeMilliseconds(numbers[0]), numbers[1], numbers[2], numbers[3], IsOwn: false)
-        {
-            LeaderElection = Span(numbers[4]), Propagation = Span(numbers[5]), Commit = Span(numbers[6]),
-        };
     }
 
     private static long Of(TimeSpan? span) => span is { } known ? (long)known.TotalMicroseconds : Unknown;

@@ -23,7 +23,7 @@ internal sealed class MemoryDisk : IDisk
         {
             var content = new Content();
             return _files.TryAdd(Name(path), content)
-                ? new MemoryFile(content)
+                ? content
                 : throw new DiskException(DiskError.Io, "create", path, "it exists");
         }
     }
@@ -33,7 +33,7 @@ internal sealed class MemoryDisk : IDisk
         lock (_gate)
         {
             return _files.TryGetValue(Name(path), out Content? content)
-                ? new MemoryFile(content)
+                ? content
                 : throw new DiskException(DiskError.NotFound, "open", path, "there is no such file");
         }
     }
@@ -102,7 +102,7 @@ internal sealed class MemoryDisk : IDisk
     }
 
     /// <summary>A file's bytes in pages. Pages that were never written take no room.</summary>
-    private sealed class Content
+    private sealed class Content : IDiskFile
     {
         private const int PageBytes = 64 * 1024;
         private readonly Lock _gate = new();
@@ -162,7 +162,7 @@ internal sealed class MemoryDisk : IDisk
             }
         }
 
-        public void SetLength(long length)
+        public void Truncate(long length)
         {
             lock (_gate)
             {
@@ -179,12 +179,22 @@ internal sealed class MemoryDisk : IDisk
             }
         }
 
-        public void Grow(long length)
+        public void Allocate(long length)
         {
             lock (_gate)
             {
                 Resize(Math.Max(length, _length));
             }
+        }
+
+        public void Sync()
+        {
+            // Nothing outlives the process anyway.
+        }
+
+        public void Dispose()
+        {
+            // The bytes belong to the disk.
         }
 
         private static (int Page, int From) At(long offset) => ((int)(offset / PageBytes), (int)(offset % PageBytes));
@@ -203,29 +213,6 @@ internal sealed class MemoryDisk : IDisk
             }
 
             _length = length;
-        }
-    }
-
-    private sealed class MemoryFile(Content content) : IDiskFile
-    {
-        public long Length => content.Length;
-
-        public int Read(long offset, Span<byte> buffer) => content.Read(offset, buffer);
-
-        public void Write(long offset, ReadOnlySpan<byte> bytes) => content.Write(offset, bytes);
-
-        public void Sync()
-        {
-            // Nothing outlives the process anyway.
-        }
-
-        public void Truncate(long length) => content.SetLength(length);
-
-        public void Allocate(long length) => content.Grow(length);
-
-        public void Dispose()
-        {
-            // The bytes belong to the disk.
         }
     }
 }

@@ -124,7 +124,8 @@ internal sealed class AdminWire(
 
                 wire = _tls is null ? null : await _tls.AcceptAsync(
                     input.AsStream(leaveOpen: true),
-                    new NetworkStream(connection.Features.Get<IConnectionSocketFeature>()!.Socket), deadline.Token);
+                    new NetworkStream(connection.Features.Get<IConnectionSocketFeature>()!.Socket),
+                    onlyKeyHolders: false, deadline.Token);
                 if (_tls is null && first == FirstByte.Hello)
                 {
                     log.AdminWithTls(caller);

@@ -35,10 +35,6 @@ internal sealed class TlsAcceptor(ClientTlsOptions? options, Action<string> comp
     public static FirstByte Classify(ReadOnlySpan<byte> first) =>
         first.IsEmpty ? FirstByte.None : first[0] == HelloByte ? FirstByte.Hello : FirstByte.Other;
 
-    /// <summary>Does the handshake on a port with TLS for all clients.</summary>
-    public Task<TlsWire> AcceptAsync(Stream input, NetworkStream connection, CancellationToken deadline) =>
-        AcceptAsync(input, connection, onlyKeyHolders: false, deadline);
-
     /// <summary>Does the handshake.</summary>
     /// <param name="input">The client's bytes.</param>
     /// <param name="connection">Its connection.</param>

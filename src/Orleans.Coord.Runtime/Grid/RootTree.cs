@@ -77,7 +77,8 @@ internal sealed class RootTree(ReplicaHost root)
             : code == CoordErrorCode.Ok && MultiHeader.Read(ref reply) != OpCode.Error && !reply.Failed;
     }
 
-    private static CallerIdentities Super()
+    /// <summary>The identities with which the grid reads the default tree.</summary>
+    public static CallerIdentities Super()
     {
         var identities = new CallerIdentities(IPAddress.Loopback.ToString());
         identities.Add("super", "");

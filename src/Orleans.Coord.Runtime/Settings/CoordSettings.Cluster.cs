@@ -161,9 +161,8 @@ internal sealed partial record CoordSettings
         }
 
         Require(
-            EnsembleName.Length is > 0 and <= 64
-            && EnsembleName.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-'),
-            nameof(EnsembleName), EnsembleName, "1 to 64 of the characters A-Za-z0-9._-");
+            Tcp.Hello.IsClusterName(EnsembleName), nameof(EnsembleName), EnsembleName,
+            "1 to 64 of the characters A-Za-z0-9._-");
     }
 }
 

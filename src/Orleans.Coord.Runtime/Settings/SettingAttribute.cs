@@ -46,10 +46,7 @@ internal sealed class SettingAttribute(string meaning) : Attribute
             : string.Join(", ", OneOf.Where(word => word.Length > 0).SkipLast(1)) + " or " + OneOf[^1];
     }
 
-    private string Bounds =>
-        Max == long.MaxValue ? $"a number of at least {Min}"
-        : Max == int.MaxValue ? $"a number from {Min} to {int.MaxValue}"
-        : $"a number from {Min} to {Max}";
+    private string Bounds => Max == long.MaxValue ? $"a number of at least {Min}" : $"a number from {Min} to {Max}";
 }
 
 /// <summary>One setting: its place in the file, its default and its declaration.</summary>

@@ -1,3 +1,4 @@
+using System.IO.Pipelines;
 using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
@@ -18,6 +19,9 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
 {
     // Orleans accepts any number of connections. Idle ones must not use up the descriptors that the log needs.
     private const int MaxHandshakes = 128;
+
+    // As long as Orleans waits for a TLS handshake.
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Protects the connections between silos.</summary>
     public void ProtectSilos(SiloConnectionOptions connections)
@@ -40,11 +44,28 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
     // silos. Orleans' TLS would log a stack trace for each.
     private static void IgnoreProbes(IConnectionBuilder port) => port.Use(static next => async connection =>
     {
-        if (await FirstByte.PeekAsync(connection.Transport.Input) is not null)
+        if (await SpeaksAsync(connection.Transport.Input))
         {
             await next(connection);
         }
     });
+
+    // False if the other side hangs up or stays silent. Its first bytes stay unread.
+    private static async Task<bool> SpeaksAsync(PipeReader input)
+    {
+        try
+        {
+            using var timeout = new CancellationTokenSource(_timeout);
+            ReadResult read = await input.ReadAsync(timeout.Token);
+            bool speaks = !read.Buffer.IsEmpty;
+            input.AdvanceTo(read.Buffer.Start);
+            return speaks;
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException)
+        {
+            return false;
+        }
+    }
 
     private static void LimitHandshakes(IConnectionBuilder port, Action<IConnectionBuilder> authenticate)
     {

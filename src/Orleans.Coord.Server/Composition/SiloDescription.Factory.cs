@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Owner;
+using Orleans.Coord.Tcp;
 using Orleans.Coord.Wal;
 
 namespace Orleans.Coord.Server.Composition;
@@ -77,7 +78,7 @@ internal sealed partial record SiloDescription
 
     // A group's name has fewer characters and less room than Orleans allows for a cluster's.
     private static string NameOf(string cluster) =>
-        cluster.Length <= 64 && cluster.All(c => char.IsAsciiLetterOrDigit(c) || c is '.' or '_' or '-')
+        Hello.IsClusterName(cluster)
             ? cluster
             : Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(cluster)));
 

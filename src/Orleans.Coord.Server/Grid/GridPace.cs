@@ -1,6 +1,7 @@
 using Orleans.Coord.Jute;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Replication.Grid;
+using Orleans.Coord.Runtime.Grid;
 
 namespace Orleans.Coord.Server.Grid;
 
@@ -19,13 +20,11 @@ internal sealed class GridPace
     private static readonly byte[][] _lookups =
         [.. new[] { GridZnodes.Catalog, GridZnodes.Request, GridZnodes.LocalRequest }.Select(ExistsRequest)];
 
-    private readonly Tree.CallerIdentities _reader = new("127.0.0.1");
+    private readonly Tree.CallerIdentities _reader = RootTree.Super();
     private readonly JuteWriter _reply = new();
     private volatile TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private (long Applied, long Zxids) _seen;
     private long _hurriesUntilMs;
-
-    public GridPace() => _reader.Add("super", "");
 
     /// <summary>Completes at the next change. Take it before a round, and pause with it afterwards.</summary>
     public Task Changed => _changed.Task;

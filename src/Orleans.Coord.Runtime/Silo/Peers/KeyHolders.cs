@@ -20,9 +20,6 @@ namespace Orleans.Coord.Runtime.Silo;
 [SuppressMessage("Design", "CA1001", Justification = "The gateway stops with the links that use it.")]
 internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHost replica, PeerMemory memory)
 {
-    /// <summary>Asks for a session in ZooKeeper's protocol.</summary>
-    public const string SessionName = EnsembleLogin.ServerName;
-
     /// <summary>Asks for a <see cref="MemberDescription"/>.</summary>
     public const string DescribeName = "describe." + EnsembleCertificate.HostName;
 
@@ -43,7 +40,7 @@ internal sealed class KeyHolders(CoordSettings settings, string name, ReplicaHos
     public Task? TryServe(SslStream stream, IPEndPoint remote, CancellationToken stopping) =>
         stream.TargetHostName switch
         {
-            SessionName => GatewayUntil(stopping)
+            EnsembleLogin.ServerName => GatewayUntil(stopping)
                 .ServeAsync(new StreamWire(stream, stream, Identities, stopping), remote),
             DescribeName => DescribeAsync(stream, stopping),
             _ => null,

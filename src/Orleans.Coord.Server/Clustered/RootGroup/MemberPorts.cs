@@ -61,7 +61,7 @@ internal sealed class MemberPorts(PeerCertificates certificates)
         options.ConnectionString = string.Join(',', addresses) + root;
         options.Tls = new SslClientAuthenticationOptions
         {
-            TargetHost = KeyHolders.SessionName,
+            TargetHost = EnsembleLogin.ServerName,
             CertificateChainPolicy = CertificateFiles.NewOfflinePolicy(),
             // Callbacks, because a client outlives a certificate that is renewed.
             LocalCertificateSelectionCallback = (_, _, _, _, _) => certificates.Current.Options.Certificate,

@@ -14,18 +14,6 @@ internal sealed class Strangers<T>(int limit)
 {
     private readonly List<(T Connection, IPAddress? Address, object? Network)> _waiting = [];
 
-    /// <summary>How many there are.</summary>
-    public int Count
-    {
-        get
-        {
-            lock (_waiting)
-            {
-                return _waiting.Count;
-            }
-        }
-    }
-
     /// <summary>Adds a connection. Returns the one that must be closed for it, or null.</summary>
     /// <param name="connection">The new one.</param>
     /// <param name="remote">Where it comes from.</param>

@@ -291,7 +291,7 @@ public sealed class HandshakeTests
         Assert.Null(strangers.Add(two, there));
         Assert.Same(one, strangers.Add(three, there));
         strangers.Remove(two);
-        Assert.Equal(2, strangers.Count);
+        Assert.Equal([member, three], new[] { member, one, two, three }.Where(strangers.Remove).ToArray());
     }
 
     [Fact]

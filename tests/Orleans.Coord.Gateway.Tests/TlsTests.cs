@@ -234,7 +234,8 @@ public sealed class TlsTests : IDisposable
             await ShakeHandsAsync(client);
         });
         Assert.Equal(served, refusal is null);
-        Assert.Equal(served ? 0 : 1, gateway.Server.Counters.FailedHandshakes.Value);
+        await Eventually.TrueAsync(
+            () => gateway.Server.Counters.FailedHandshakes.Value == (served ? 0 : 1), "a refusal to be counted");
         await gateway.AssertHealthyAsync();
     }
 

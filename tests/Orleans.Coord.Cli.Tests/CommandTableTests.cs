@@ -9,6 +9,11 @@ public sealed class CommandTableTests
         ["up", "init-db", "settings", "import", "export", "test", "sim", "compare", "pack", "docs", "help"];
 
     [Fact]
+    public void No_command_hides_an_option_that_all_commands_have() => Assert.Empty(
+        CommandTable.All.SelectMany(command => command.Parameters).Select(parameter => parameter.Name)
+            .Intersect(GlobalOptions.All.Select(option => option.Name)));
+
+    [Fact]
     public void No_name_is_taken_twice()
     {
         string[] names = [.. CommandTable.All.Select(command => command.Name), .. _ofTheRepository];

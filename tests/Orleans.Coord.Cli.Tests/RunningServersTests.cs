@@ -144,15 +144,15 @@ public sealed class RunningServersTests : IDisposable
         await jobs.ScheduleAsync("Invoice", "globex", "@yearly");
         _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
 
-        Assert.True(await RunAsync("jobs", "--pause", "Invoice", "--key", "acme/eu") == ExitCode.Ok, Said);
+        Assert.True(await RunAsync("jobs", "--pause", "Invoice", "--job-key", "acme/eu") == ExitCode.Ok, Said);
         Assert.True(await RunAsync("jobs") == ExitCode.Ok, Said);
         Assert.Matches(@"Invoice\s+2\s+0\s+0\s+1\s+[\d-]+ [\d:]+ [+-]\d\d:\d\d\s+1", Said);
         Assert.True(await RunAsync("jobs", "--keys", "Invoice") == ExitCode.Ok, Said);
         Assert.Matches(@"acme/eu\s+@yearly Europe/Berlin.*paused by", Said);
         Assert.Equal(ExitCode.Failed, await RunAsync("jobs", "--run", "Invoice"));
-        Assert.Contains("Name one with --key", Said, StringComparison.Ordinal);
-        Assert.Equal(ExitCode.Failed, await RunAsync("jobs", "--history", "Invoice", "--key", "nobody"));
-        Assert.Equal(ExitCode.Usage, await RunAsync("jobs", "--history", "Invoice", "--key", new('k', 2000)));
+        Assert.Contains("Name one with --job-key", Said, StringComparison.Ordinal);
+        Assert.Equal(ExitCode.Failed, await RunAsync("jobs", "--history", "Invoice", "--job-key", "nobody"));
+        Assert.Equal(ExitCode.Usage, await RunAsync("jobs", "--history", "Invoice", "--job-key", new('k', 2000)));
     }
 
     [Fact]

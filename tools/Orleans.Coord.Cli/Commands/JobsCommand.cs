@@ -21,7 +21,7 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
     private readonly Option<string?> _keys = NameOption("--keys", "Show all keys of a job by key");
 
     private readonly Option<string?> _key =
-        new("--key") { Description = "The key that is meant, for a job by key", HelpName = "KEY" };
+        new("--job-key") { Description = "The key that is meant, for a job by key", HelpName = "KEY" };
 
     /// <inheritdoc/>
     public override IReadOnlyList<(string Line, string Meaning)> Examples =>
@@ -31,7 +31,7 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
         ("coord jobs --pause Report", "until --resume, also across deployments"),
         ("coord jobs --run Report", "once, on one of its hosts"),
         ("coord jobs --keys Invoice", "each key of a job by key"),
-        ("coord jobs --pause Invoice --key acme", "one of them"),
+        ("coord jobs --pause Invoice --job-key acme", "one of them"),
         ("coord jobs --json", "with exact times and whole errors"),
     ];
 
@@ -55,7 +55,8 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
         if (chosen is not [var choice] || (choice == _keys && key is not null))
         {
             throw CliException.Usage(
-                "Use one of --history, --pause, --resume, --run and --withdraw, with or without --key. Or use --keys.");
+                "Use one of --history, --pause, --resume, --run and --withdraw, with or without --job-key. "
+                + "Or use --keys.");
         }
 
         string name = context.Get(choice)!;
@@ -67,7 +68,7 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
         }
 
         CoordJobStatus job = report.Job ?? throw new CliException(
-            $"{name} is a job by key. Name one with --key. `coord jobs --keys {name}` lists them.");
+            $"{name} is a job by key. Name one with --job-key. `coord jobs --keys {name}` lists them.");
         if (choice == _history)
         {
             return Show(context, [report], WriteRuns);

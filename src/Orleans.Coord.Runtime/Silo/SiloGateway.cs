@@ -76,8 +76,8 @@ internal static class SiloGateway
         KeepsWordsLocal = settings.FourLetterWords.Length == 0,
     };
 
-    // One address never gets all connections, even if there are few descriptors.
-    private static int PerAddress(CoordSettings settings) => settings.MaxClientConnections == 0
+    /// <summary>One address never gets all connections, even if there are few descriptors.</summary>
+    public static int PerAddress(CoordSettings settings) => settings.MaxClientConnections == 0
         ? 0
         : Math.Min(settings.MaxClientConnections, Math.Max(1, (int)(settings.UsableConnections * 3L / 4)));
 

@@ -164,7 +164,7 @@ internal sealed class LocalSpace(CoordSettings silo, Space first, IServiceProvid
                 Tls = ClientTls.OptionsOf(settings.ClientTls, address.Address),
                 Key = services.GetRequiredService<SiloEnvironment>().Key,
                 MaxConnections = settings.UsableConnections,
-                MaxConnectionsPerAddress = settings.MaxClientConnections,
+                MaxConnectionsPerAddress = SiloGateway.PerAddress(settings),
             },
             Carrier, loggers);
         try

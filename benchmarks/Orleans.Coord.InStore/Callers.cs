@@ -10,24 +10,6 @@ internal delegate Task<IAsyncDisposable> Acquire();
 /// <param name="lockOf">Makes the lock with a name.</param>
 internal sealed class Callers(Func<string, Acquire> lockOf)
 {
-    /// <summary>Returns the locks a second.</summary>
-    public async Task<double> RateAsync(int callers, TimeSpan time)
-    {
-        var clock = Stopwatch.StartNew();
-        long[] counts = await Task.WhenAll(Enumerable.Range(0, callers).Select(async caller =>
-        {
-            Acquire acquire = lockOf($"caller-{caller}");
-            long count = 0;
-            for (; clock.Elapsed < time; count++)
-            {
-                await (await acquire()).DisposeAsync();
-            }
-
-            return count;
-        }));
-        return counts.Sum() / clock.Elapsed.TotalSeconds;
-    }
-
     /// <summary>Lets one caller have so many locks, and returns that number.</summary>
     public async Task<double> GrantAsync(int count)
     {

@@ -1,12 +1,10 @@
 // One process of benchmarks/in-store or benchmarks/against. It answers each line of its input with a number:
 //   hold                    takes a lock and keeps it, so that it has a session
 //   owns                    1 if this silo owns the log in the store
-//   rate CALLERS SECONDS    the locks a second
 //   calls KIND CALLERS S    the calls that were made in so many seconds
 //   grants COUNT            takes so many locks, one after the other
 //   pause SECONDS           the longest time without a lock
 using System.Globalization;
-using Medallion.Threading.Postgres;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Client;
@@ -15,9 +13,9 @@ using Orleans.Coord.Recipes;
 using static Orleans.Coord.InStore.Silos;
 
 HostApplicationBuilder builder = NewHost();
-if (args is not ["advisory", _] && !TryAdd(builder, args))
+if (!TryAdd(builder, args))
 {
-    Console.Error.WriteLine($"usage: {Usage} | advisory DATABASE");
+    Console.Error.WriteLine($"usage: {Usage}");
     return 2;
 }
 
@@ -38,8 +36,6 @@ while (Console.ReadLine() is { } line)
     {
         ["hold"] => await HoldAsync(),
         ["owns"] => await OwnsAsync(host) ? 1 : 0,
-        ["rate", string count, string seconds] =>
-            await callers.RateAsync(Number(count), TimeSpan.FromSeconds(Number(seconds))),
         ["calls", string kind, string count, string seconds] => await calls.CountAsync(
             kind, Number(count), TimeSpan.FromSeconds(double.Parse(seconds, CultureInfo.InvariantCulture))),
         ["grants", string count] => await callers.GrantAsync(Number(count)),
@@ -53,12 +49,6 @@ return 0;
 
 Acquire LockOf(string name)
 {
-    if (args is ["advisory", string database])
-    {
-        var advisory = new PostgresDistributedLock(new PostgresAdvisoryLockKey(name, allowHashing: true), database);
-        return async () => await advisory.AcquireAsync();
-    }
-
     CoordLock mutex = host.Services.GetRequiredService<CoordDataSource>().CreateLock($"/locks/{name}");
     return async () => await mutex.AcquireAsync();
 }

@@ -24,16 +24,12 @@ switch (args)
     case ["tenants", string members, string key, string address, string folder, string port]:
         await TenantChurn.RunSiloAsync(members, key, address, folder, port);
         return 0;
-    case ["rates", string servers, string ms]:
-        await Rates.PrintAsync(servers, Ms(ms));
-        return 0;
     default:
         await Console.Error.WriteLineAsync("""
             usage: Orleans.Coord.Holder sdk|in-order CONNECTION-STRING SESSION-MS WRITE-EVERY-MS NAME...
                    Orleans.Coord.Holder grains MEMBERS KEY-FILE CONNECTION-STRING SESSION-MS NAME
                    Orleans.Coord.Holder silo MEMBERS KEY-FILE ADDRESS DATA-FOLDER|- SILO-PORT LISTEN-PORT
                    Orleans.Coord.Holder tenants MEMBERS KEY-FILE ADDRESS DATA-FOLDER CLIENT-PORT
-                   Orleans.Coord.Holder rates CONNECTION-STRING MS
             """);
         return 2;
 }

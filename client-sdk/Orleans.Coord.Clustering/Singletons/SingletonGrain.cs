@@ -174,7 +174,13 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
         try
         {
             await PrepareAsync(hold, lost).ConfigureAwait(true);
-            lost.ThrowIfCancellationRequested();
+
+            // After a pause of the process, the token may be late. IsHeld checks the clock.
+            if (!hold.IsHeld || lost.IsCancellationRequested)
+            {
+                throw new OperationCanceledException(lost);
+            }
+
             _held.SetResult(hold);
             SingletonLog.Works(log, kind.IsKeyed ? LogLevel.Debug : LogLevel.Information, id, hold.FencingToken);
             await RunAsync(hold, lost).ConfigureAwait(true);

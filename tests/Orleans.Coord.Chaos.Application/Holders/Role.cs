@@ -63,13 +63,17 @@ public sealed record Role(string Name, bool IsRival)
     /// Holds as synchronous work does: on a thread of its own, and looking only at a token that it has linked to ours.
     /// So it works on while the thread pool is blocked, until that token is cancelled.
     /// </summary>
-    public Task HoldOnThreadAsync(long token, CancellationToken lost) => Task.Factory.StartNew(
-        () =>
+    public Task HoldOnThreadAsync(long token, CancellationToken lost)
+    {
+        // After a freeze, the thread may wake before the one that cancels. So a look counts for two looks ago. The
+        // first two count for this call, because the freeze may also come while the thread starts.
+        Queue<long> moments = new(Enumerable.Repeat(Stopwatch.GetTimestamp(), 2));
+        return Task.Factory.StartNew(
+            Hold, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+
+        void Hold()
         {
             using var linked = CancellationTokenSource.CreateLinkedTokenSource(lost);
-
-            // After a freeze, this thread may wake before the one that cancels. So a look counts for two looks ago.
-            Queue<long> moments = new(Enumerable.Repeat(Stopwatch.GetTimestamp(), 2));
             for (int looks = 0; looks < MostLooks; looks++, Thread.Sleep(_look))
             {
                 moments.Enqueue(Stopwatch.GetTimestamp());
@@ -80,6 +84,6 @@ public sealed record Role(string Name, bool IsRival)
 
                 Facts.Print(IsRival ? "rival-holds" : "holding", moments.Dequeue(), Name, token: token);
             }
-        },
-        CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+    }
 }

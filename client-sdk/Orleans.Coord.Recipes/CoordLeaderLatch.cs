@@ -130,16 +130,19 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
         {
             CancellationToken lost = leadership.HandleLostToken;
             _leads.TrySetResult(leadership);
+            bool isAnnounced = false;
             try
             {
-                await _caller.InvokeAsync(() => Elected?.Invoke(this, EventArgs.Empty)).ConfigureAwait(false);
+                // The caller's context may run this much later, when another candidate leads.
+                await _caller.InvokeAsync(() => RaiseIf(isAnnounced = leadership.IsHeld, Elected))
+                    .ConfigureAwait(false);
                 await Task.Delay(Timeout.Infinite, lost).WaitAsync(stop)
                     .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             finally
             {
                 _leads = NewSource();
-                await _caller.InvokeAsync(() => Lost?.Invoke(this, EventArgs.Empty)).ConfigureAwait(false);
+                await _caller.InvokeAsync(() => RaiseIf(isAnnounced, Lost)).ConfigureAwait(false);
             }
         }
         finally
@@ -147,6 +150,9 @@ public sealed class CoordLeaderLatch : ICoordLeaderLatch
             await ResignAsync((HeldZnode)leadership, stop).ConfigureAwait(false);
         }
     }
+
+    private void RaiseIf(bool happens, EventHandler? handlers) =>
+        (happens ? handlers : null)?.Invoke(this, EventArgs.Empty);
 
     private async Task ResignAsync(HeldZnode leadership, CancellationToken stop)
     {

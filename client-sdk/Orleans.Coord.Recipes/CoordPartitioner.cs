@@ -68,8 +68,9 @@ public sealed class CoordPartitioner : ICoordPartitioner
         await _sessions.WaitAsync(client => RunAsync(client, worker, WorkAsync, cancellationToken), cancellationToken)
             .ConfigureAwait(false);
 
-        Task WorkAsync(int partition, CoordHandle handle, CancellationToken lost) =>
-            caller.RunAsync(() => work(partition, handle, lost));
+        // The caller's context may run this much later.
+        Task WorkAsync(int partition, CoordHandle handle, CancellationToken lost) => caller.RunAsync(
+            () => handle.IsHeld ? work(partition, handle, lost) : throw new OperationCanceledException(lost));
     }
 
     /// <summary>The partitions of one worker for a given set of workers.</summary>

@@ -1,5 +1,3 @@
-using System.Reflection;
-
 namespace Orleans.Coord.Recipes.Tests;
 
 public sealed class LostLinkTests
@@ -27,21 +25,5 @@ public sealed class LostLinkTests
         await second.CancelAsync();
         Assert.True(link.Token.IsCancellationRequested);
         Assert.False(cut.Token.IsCancellationRequested);
-    }
-
-    [Fact]
-    public void It_begins_cancelled_if_the_session_is_overdue_and_nobody_has_been_told_yet()
-    {
-        using var link = new LostLink(DispatchProxy.Create<ICoordClient, JustWoken>());
-        Assert.True(link.Token.IsCancellationRequested);
-    }
-
-    /// <summary>A client whose process wakes from a long pause, before its heartbeat thread has run.</summary>
-    public class JustWoken : DispatchProxy
-    {
-        protected override object? Invoke(MethodInfo? targetMethod, object?[]? args) =>
-            targetMethod!.Name == nameof(ICoordClient.LinkSessionLost)
-                ? new CancellationTokenSource()
-                : SessionState.Expired;
     }
 }

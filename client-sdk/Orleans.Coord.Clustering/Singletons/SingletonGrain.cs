@@ -174,6 +174,7 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
         try
         {
             await PrepareAsync(hold, lost).ConfigureAwait(true);
+            SingletonLog.Works(log, kind.IsKeyed ? LogLevel.Debug : LogLevel.Information, id, hold.FencingToken);
 
             // After a pause of the process, the token may be late. IsHeld checks the clock.
             if (!hold.IsHeld || lost.IsCancellationRequested)
@@ -182,7 +183,6 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
             }
 
             _held.SetResult(hold);
-            SingletonLog.Works(log, kind.IsKeyed ? LogLevel.Debug : LogLevel.Information, id, hold.FencingToken);
             await RunAsync(hold, lost).ConfigureAwait(true);
         }
         catch (Exception e) when (!hold.IsHeld)

@@ -178,7 +178,9 @@ internal sealed class HeldZnode : CoordHandle
 
     private CancellationToken Watching(CancellationToken token)
     {
-        if (WasDeleted)
+        // After a pause of the process, this thread may run before the one that ends the session. The state checks the
+        // clock, so work that begins only now finds its token cancelled.
+        if (WasDeleted || _client.State is SessionState.Expired or SessionState.Closed)
         {
             Cancel(_lost);
         }

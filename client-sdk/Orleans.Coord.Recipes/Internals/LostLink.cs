@@ -14,14 +14,6 @@ internal sealed class LostLink : IDisposable
         CancellationTokenSource source = client.LinkSessionLost();
         _source = source;
         Token = source.Token;
-
-        // After a pause of the process, this thread may run before the one that ends the session. The state checks the
-        // clock, so work that begins only now finds its token cancelled.
-        if (client.State is SessionState.Expired or SessionState.Closed)
-        {
-            source.Cancel();
-        }
-
         _registrations = Array.ConvertAll(
             others,
             other => other.UnsafeRegister(static linked => ((CancellationTokenSource)linked!).Cancel(), source));

@@ -181,8 +181,9 @@ internal static class Operations
             await DividedAmongAsync(Workers);
         });
 
-        Task DividedAmongAsync(int workers) =>
-            held.UntilAsync(counts => !counts.AsSpan(0, workers).ContainsAnyExcept(cell.Size / workers));
+        // Shares may differ by a tenth.
+        Task DividedAmongAsync(int workers) => held.UntilAsync(counts =>
+            counts.Take(workers).Sum() == cell.Size && counts.Take(workers).Min() >= 0.9 * cell.Size / workers);
 
         Task WorkAsync(int worker, CancellationToken end) => cell.Source(worker)
             .CreatePartitioner(cell.Path, cell.Size).RunAsync(

@@ -309,25 +309,26 @@ def test_starting_silos(make_silos):
     """a request waits for silos that are starting, and the refusal names a silo that stays away"""
     cluster = Cluster(make_silos, count=3)
 
-    def ask_before_start(**request):
+    # The planner refuses at once. It is the SDK, and so `coord`, that asks again while silos are absent.
+    def ask_before_start(*words):
         cluster.silos[3].stop()
         with ThreadPoolExecutor() as pool:
-            answer = pool.submit(cluster.ask, **request)
+            answer = pool.submit(cluster.coord, *words)
             with contextlib.closing(namespaces.connect(lambda: [cluster.silos[1].port])) as client:
                 cluster.wait(lambda: answer.done() or client.call(
                     zkwire.exists("/zookeeper/grid-request")).error == zkwire.OK, "the request is made")
             cluster.start(3)
-            assert answer.result() is None, answer.result()
+            answer.result()
 
     try:
         for silo in cluster.silos.values():
             silo.launch()
         # The default tree serves before the silos have joined Orleans.
-        assert (refusal := cluster.ask(action="Create", name="first", port=0)) is None, refusal
+        cluster.coord("namespace", "create", "first", "--port", "none")
         for silo in cluster.silos.values():
             silo.wait_ready()
 
-        ask_before_start(action="Create", name="second", port=0)
+        ask_before_start("namespace", "create", "second", "--port", "none")
         assert cluster.homes("first") == cluster.homes("second") == [1, 2, 3]
 
         cluster.silos[3].stop()
@@ -339,7 +340,7 @@ def test_starting_silos(make_silos):
         cluster.start(3)
         for name in ("first", "second"):
             cluster.coord("namespace", "delete", name, "--yes")
-        ask_before_start(action="Drain", silo=3)
+        ask_before_start("drain", 3)
     finally:
         cluster.__exit__()
 

@@ -324,6 +324,7 @@ def test_starting_silos(make_silos):
         for silo in cluster.silos.values():
             silo.launch()
         # The default tree serves before the silos have joined Orleans.
+        namespaces.connect(lambda: [cluster.silos[1].port]).close()
         cluster.coord("namespace", "create", "first", "--port", "none")
         for silo in cluster.silos.values():
             silo.wait_ready()

@@ -61,7 +61,12 @@ def fetch(server, route):
 
 @contextlib.contextmanager
 def connected(server):
-    client = KazooClient(server.address, timeout=zkwire.DEADLINE, auth_data=[("digest", SUPER)])
+    """A client whose `retry` repeats a call if the connection is lost.
+
+    A namespace's port closes its connections once after a start, when the silo's own member has caught up.
+    """
+    client = KazooClient(server.address, timeout=zkwire.DEADLINE, auth_data=[("digest", SUPER)],
+                         command_retry={"max_tries": -1, "max_delay": 1, "deadline": zkwire.DEADLINE})
     client.start(zkwire.DEADLINE)
     try:
         yield client
@@ -75,11 +80,24 @@ def tree_of(server):
     tree, paths = {}, ["/app"]
     with connected(server) as client:
         for path in paths:
-            data, stat = client.get(path)
+            data, stat = client.retry(client.get, path)
             tree[path] = {"data": None if data is None else data.hex(), "stat": list(stat),
-                          "acl": [[acl.perms, *acl.id] for acl in client.get_acls(path)[0]]}
-            paths += [f"{path}/{name}" for name in sorted(client.get_children(path))]
+                          "acl": [[acl.perms, *acl.id] for acl in client.retry(client.get_acls, path)[0]]}
+            paths += [f"{path}/{name}" for name in sorted(client.retry(client.get_children, path))]
     return tree
+
+
+def next_entry(server):
+    """Creates the sixth entry of the recorded queue, and returns its stat."""
+    def create():
+        # A write whose reply was lost may have happened.
+        if not client.exists(path):
+            assert client.create("/app/queue/entry-", sequence=True) == path
+        return client.exists(path)
+
+    path = "/app/queue/entry-0000000005"
+    with connected(server) as client:
+        return client.retry(create)
 
 
 @contextlib.contextmanager
@@ -106,8 +124,7 @@ def test_data_directories(_):
         shutil.copytree(data, server.data, dirs_exist_ok=True)
         with server:
             assert tree_of(server) == tree, release
-            with connected(server) as client:
-                assert client.create("/app/queue/entry-", sequence=True) == "/app/queue/entry-0000000005", release
+            assert next_entry(server), release
     assert formats >= {"1", "2", "3"}, formats
 
 
@@ -165,8 +182,7 @@ def test_clusters(_):
         trees = json.loads((data / "trees.json").read_text())
         with cluster_of_three(data=data) as (silos, namespace):
             assert [tree_of(silos[0]), tree_of(namespace)] == trees, release
-            with connected(namespace) as client:
-                assert client.create("/app/queue/entry-", sequence=True) == "/app/queue/entry-0000000005", release
+            assert next_entry(namespace), release
         opened.append(release)
     assert opened
 
@@ -179,10 +195,8 @@ def require_whole(part, *trees):
     """The default tree, and the namespace if there is one, are as they were recorded, and take writes."""
     for served, recorded in zip(trees, json.loads((part / "trees.json").read_text()), strict=True):
         assert tree_of(served) == recorded
-        with connected(served) as client:
-            path, stat = client.create("/app/queue/entry-", sequence=True, include_data=True)
-        assert path == "/app/queue/entry-0000000005"
-        assert stat.czxid > max(znode["stat"][1] for znode in recorded.values()), "a fencing token went back"
+        newest = max(znode["stat"][1] for znode in recorded.values())
+        assert next_entry(served).czxid > newest, "a fencing token went back"
 
 
 @contextlib.contextmanager

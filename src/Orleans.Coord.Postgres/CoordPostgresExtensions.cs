@@ -74,7 +74,9 @@ public static class CoordPostgresExtensions
         services.AddSingleton<IMembershipTable>(static all => all.GetRequiredService<MembershipTable>())
             .AddSingleton<IFatalErrorHandler>(static all =>
                 new OrleansEnd(all.GetRequiredService<ILoggerFactory>(), canRejoin: false));
-        LivenessTable.Use(services, static all => all.GetRequiredService<ILoggerFactory>());
+        LivenessTable.Use(
+            services, static all => all.GetRequiredService<ILoggerFactory>(),
+            static all => all.GetRequiredService<Reachability>().WaitsToJoin);
         OrleansDefaults.Add<ClusterOptions>(services, ids => ids.ClusterId = ids.ServiceId = plan.Name);
         OrleansDefaults.Add<EndpointOptions>(services, plan.SetEndpoints);
         OrleansDefaults.AddKeepAlive(services);

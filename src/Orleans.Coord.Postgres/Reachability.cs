@@ -60,6 +60,13 @@ internal sealed partial class Reachability(
         }
     }
 
+    /// <summary>
+    /// Whether a replica lives but has not joined yet. Behind a firewall it misses Orleans' probes, and would be voted
+    /// out before anybody has read why. It serves nothing and holds up nobody, and Orleans limits its wait.
+    /// </summary>
+    public bool WaitsToJoin(SiloAddress silo) =>
+        Others.Any(row => row.Status == SiloStatus.Joining && row.SiloAddress.Equals(silo));
+
     /// <summary>Watches from now on, also while Orleans still waits to join.</summary>
     public void Start()
     {

@@ -18,6 +18,7 @@ public sealed class LivenessTableTests
     private readonly StoredMembershipTable _stored;
     private readonly LivenessTable _table;
     private int _generation;
+    private SiloAddress? _waiting;
 
     public LivenessTableTests()
     {
@@ -27,6 +28,7 @@ public sealed class LivenessTableTests
             _time, NullLogger.Instance)
         {
             Self = SiloAddress.New(IPAddress.Loopback, 11_000 + Own, 1),
+            WaitsToJoin = silo => silo.Equals(_waiting),
         };
     }
 
@@ -39,6 +41,18 @@ public sealed class LivenessTableTests
 
         await SurvivesAsync(silo, seconds: 60);
 
+        Assert.True(await DeclareDeadAsync(silo));
+    }
+
+    [Fact]
+    public async Task A_silo_that_waits_to_join_is_spared_for_as_long_as_it_lives()
+    {
+        SiloAddress silo = _waiting = await AddAsync(Silent, SiloStatus.Joining);
+        await SurvivesAsync(silo, seconds: 300);
+
+        _waiting = null;
+
+        await SurvivesAsync(silo, seconds: 60);
         Assert.True(await DeclareDeadAsync(silo));
     }
 

@@ -181,6 +181,8 @@ def test_firewall(site):
     for one, other in ((a, b), (b, a)):
         warning = f"cannot connect to the replica on {other.name} at {other.address}:11111"
         suite.eventually(lambda: warning in one.said(), f"{one.name} to name {other.name}")
+    # After three missed probes, Orleans votes against a silo.
+    suite.eventually(lambda: "consecutive failed probes is 6" in a.said(), "a to miss b for long")
     pay(a)
     a.run("nft", "delete", "table", "inet", "wall")
     pay(b)

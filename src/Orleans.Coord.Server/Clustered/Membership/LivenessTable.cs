@@ -40,11 +40,16 @@ internal sealed partial class LivenessTable(
     /// <summary>Learns that the table has lost this silo. Orleans ignores that, but new silos cannot find it.</summary>
     public Action<string>? Lost { get; init; }
 
+    /// <summary>Whether a silo is known to live while it waits to join. No vote against it is written.</summary>
+    public Func<SiloAddress, bool>? WaitsToJoin { get; init; }
+
     /// <summary>Completes if this silo stops, and has found no quorum to tell the table so.</summary>
     public Task GivenUp => _givenUp.Task;
 
     /// <summary>Puts this class in front of the table that the clustering has registered.</summary>
-    public static void Use(IServiceCollection services, Func<IServiceProvider, ILoggerFactory> loggersOf)
+    public static void Use(
+        IServiceCollection services, Func<IServiceProvider, ILoggerFactory> loggersOf,
+        Func<IServiceProvider, Func<SiloAddress, bool>>? waitsToJoin = null)
     {
         ServiceDescriptor table = services.Last(static service => service.ServiceType == typeof(IMembershipTable));
         services.Remove(table);
@@ -67,6 +72,7 @@ internal sealed partial class LivenessTable(
                 Group = provider.GetService<RootGroup>(),
                 // An application's Orleans cannot be started again.
                 Lost = provider.GetService<OrleansEnd>() is { } end ? end.Drop : null,
+                WaitsToJoin = waitsToJoin?.Invoke(provider),
             };
         });
         services.AddSingleton<IMembershipTable>(static provider => provider.GetRequiredService<LivenessTable>());
@@ -166,6 +172,11 @@ internal sealed partial class LivenessTable(
 
     private bool MayVote(SiloAddress silo)
     {
+        if (WaitsToJoin?.Invoke(silo) == true)
+        {
+            return false;
+        }
+
         MembershipTableData table = _last;
         MembershipEntry? row = table.TryGet(silo)?.Item1;
         ReplicaId? member = row is null ? null : memberOf(row);

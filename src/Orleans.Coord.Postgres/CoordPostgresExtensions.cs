@@ -76,7 +76,7 @@ public static class CoordPostgresExtensions
                 new OrleansEnd(all.GetRequiredService<ILoggerFactory>(), canRejoin: false));
         LivenessTable.Use(
             services, static all => all.GetRequiredService<ILoggerFactory>(),
-            static all => all.GetRequiredService<Reachability>().WaitsToJoin);
+            static all => all.GetRequiredService<Reachability>().Spares);
         OrleansDefaults.Add<ClusterOptions>(services, ids => ids.ClusterId = ids.ServiceId = plan.Name);
         OrleansDefaults.Add<EndpointOptions>(services, plan.SetEndpoints);
         OrleansDefaults.AddKeepAlive(services);

@@ -27,6 +27,9 @@ internal sealed partial class Reachability(
         row.Status is SiloStatus.Joining or SiloStatus.Active && !row.SiloAddress.Equals(self.SiloAddress)
         && DateTime.UtcNow - row.IAmAliveTime < 3 * Period);
 
+    private bool IsJoining =>
+        table.Rows.Any(row => row.SiloAddress.Equals(self.SiloAddress) && row.Status == SiloStatus.Joining);
+
     /// <summary>
     /// Keeps a replica on a loopback apart from those of other machines. Each would dial its own machine, and Orleans
     /// would take a replica with the same port for its predecessor.
@@ -61,11 +64,11 @@ internal sealed partial class Reachability(
     }
 
     /// <summary>
-    /// Whether a replica lives but has not joined yet. Behind a firewall it misses Orleans' probes, and would be voted
-    /// out before anybody has read why. It serves nothing and holds up nobody, and Orleans limits its wait.
+    /// Whether a replica lives, and either it or this one has not joined yet. Behind a firewall, each misses the
+    /// other's probes. A vote would end the new one before anybody has read why, or even the one that serves.
     /// </summary>
-    public bool WaitsToJoin(SiloAddress silo) =>
-        Others.Any(row => row.Status == SiloStatus.Joining && row.SiloAddress.Equals(silo));
+    public bool Spares(SiloAddress silo) =>
+        Others.Any(row => row.SiloAddress.Equals(silo) && (row.Status == SiloStatus.Joining || IsJoining));
 
     /// <summary>Watches from now on, also while Orleans still waits to join.</summary>
     public void Start()
@@ -123,10 +126,9 @@ internal sealed partial class Reachability(
     }
 
     // Orleans renews the row only once the silo has joined. A silo that reaches nobody never does.
-    private Task RenewWhileJoiningAsync() =>
-        table.Rows.Any(row => row.SiloAddress.Equals(self.SiloAddress) && row.Status == SiloStatus.Joining)
-            ? table.UpdateIAmAlive(new() { SiloAddress = self.SiloAddress, IAmAliveTime = DateTime.UtcNow })
-            : Task.CompletedTask;
+    private Task RenewWhileJoiningAsync() => IsJoining
+        ? table.UpdateIAmAlive(new() { SiloAddress = self.SiloAddress, IAmAliveTime = DateTime.UtcNow })
+        : Task.CompletedTask;
 
     [LoggerMessage(1301, LogLevel.Warning, "This replica cannot connect to {Replicas}. " + Cure)]
     private static partial void CannotConnect(ILogger logger, string replicas);

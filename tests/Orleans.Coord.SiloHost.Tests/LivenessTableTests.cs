@@ -28,7 +28,7 @@ public sealed class LivenessTableTests
             _time, NullLogger.Instance)
         {
             Self = SiloAddress.New(IPAddress.Loopback, 11_000 + Own, 1),
-            WaitsToJoin = silo => silo.Equals(_waiting),
+            Spares = silo => silo.Equals(_waiting),
         };
     }
 

@@ -40,8 +40,8 @@ internal sealed partial class LivenessTable(
     /// <summary>Learns that the table has lost this silo. Orleans ignores that, but new silos cannot find it.</summary>
     public Action<string>? Lost { get; init; }
 
-    /// <summary>Whether a silo is known to live while it waits to join. No vote against it is written.</summary>
-    public Func<SiloAddress, bool>? WaitsToJoin { get; init; }
+    /// <summary>Whether the clustering has its own reason to write no vote against a silo.</summary>
+    public Func<SiloAddress, bool>? Spares { get; init; }
 
     /// <summary>Completes if this silo stops, and has found no quorum to tell the table so.</summary>
     public Task GivenUp => _givenUp.Task;
@@ -49,7 +49,7 @@ internal sealed partial class LivenessTable(
     /// <summary>Puts this class in front of the table that the clustering has registered.</summary>
     public static void Use(
         IServiceCollection services, Func<IServiceProvider, ILoggerFactory> loggersOf,
-        Func<IServiceProvider, Func<SiloAddress, bool>>? waitsToJoin = null)
+        Func<IServiceProvider, Func<SiloAddress, bool>>? spares = null)
     {
         ServiceDescriptor table = services.Last(static service => service.ServiceType == typeof(IMembershipTable));
         services.Remove(table);
@@ -72,7 +72,7 @@ internal sealed partial class LivenessTable(
                 Group = provider.GetService<RootGroup>(),
                 // An application's Orleans cannot be started again.
                 Lost = provider.GetService<OrleansEnd>() is { } end ? end.Drop : null,
-                WaitsToJoin = waitsToJoin?.Invoke(provider),
+                Spares = spares?.Invoke(provider),
             };
         });
         services.AddSingleton<IMembershipTable>(static provider => provider.GetRequiredService<LivenessTable>());
@@ -172,7 +172,7 @@ internal sealed partial class LivenessTable(
 
     private bool MayVote(SiloAddress silo)
     {
-        if (WaitsToJoin?.Invoke(silo) == true)
+        if (Spares?.Invoke(silo) == true)
         {
             return false;
         }

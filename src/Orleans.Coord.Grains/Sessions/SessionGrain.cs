@@ -82,13 +82,17 @@ internal sealed class SessionGrain
             return number > 0 && _socket is not null ? _socket.Room : Task.CompletedTask;
         }
 
-        bool isClosed = _connection?.IsClosed == true;
-        if (number != _taken + 1 || isClosed)
+        if (_connection is { IsClosed: true })
         {
-            throw new ReplicaRefusedException(isClosed
-                ? "The connection is closed."
-                : $"Batch {number} does not follow batch {_taken}, so this silo does not have the connection. Open "
-                    + "another one.");
+            // The stream ends after the last replies, which may say why. An error here could overtake them.
+            return Task.CompletedTask;
+        }
+
+        if (number != _taken + 1)
+        {
+            throw new ReplicaRefusedException(
+                $"Batch {number} does not follow batch {_taken}, so this silo does not have the connection. Open "
+                + "another one.");
         }
 
         if (_socket is not null)

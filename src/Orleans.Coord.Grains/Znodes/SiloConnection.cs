@@ -21,6 +21,7 @@ internal sealed class SiloConnection : IOutputSink
     private readonly GrainRefusals _refusals;
     private CoordErrorCode _endCode = CoordErrorCode.ConnectionLoss;
     private uint _asks;
+    private bool _isOver;
 
     public SiloConnection(LocalReplicas replicas)
     {
@@ -45,8 +46,11 @@ internal sealed class SiloConnection : IOutputSink
     /// <summary>The other end.</summary>
     public LocalReplica Replica { get; }
 
-    /// <summary>Whether the connection is over, so that nothing can be asked.</summary>
-    public bool IsOver => _connection.IsClosed;
+    /// <summary>
+    /// Whether the connection is over, so that nothing can be asked. The replica closes it earlier, within a turn. But
+    /// the last replies, which may say why, come only at the end of that turn.
+    /// </summary>
+    public bool IsOver => Volatile.Read(ref _isOver);
 
     /// <summary>Why the replica refused the caller; null if the connection is up or ended for another reason.</summary>
     public CoordErrorCode? Refusal => _endCode == CoordErrorCode.ConnectionLoss ? null : _endCode;
@@ -179,6 +183,7 @@ internal sealed class SiloConnection : IOutputSink
     public void End()
     {
         EndedMs = Math.Min(EndedMs, Environment.TickCount64);
+        Interlocked.Exchange(ref _isOver, true);
         _welcomed.TrySetResult(0);
         FailAsked();
         _signals.End();

@@ -66,8 +66,14 @@ internal sealed class OwnReplicaTransport : MemoryTransport, IOutputSink
 
     protected override Task Send(byte[] frames)
     {
+        if (_connection.IsClosed)
+        {
+            // The replica's turn ends the connection after its last replies, which may say why it has closed it.
+            return Task.CompletedTask;
+        }
+
         FrameScan scan = FrameDecoder.Scan(frames, FrameDecoder.MinRequestBytes, _maxFrameBytes);
-        if (scan.Bytes != frames.Length || _connection.IsClosed)
+        if (scan.Bytes != frames.Length)
         {
             // As at a port, a request that is too large ends the connection.
             Round.RunAside(_connection.Abort);

@@ -2,7 +2,7 @@ namespace Orleans.Coord.Client;
 
 /// <summary>The result of one read in a multi-read.</summary>
 /// <param name="Path">The znode.</param>
-public abstract record ReadResult(string Path);
+public closed record ReadResult(string Path);
 
 /// <summary>A znode's data.</summary>
 /// <param name="Path">The znode.</param>

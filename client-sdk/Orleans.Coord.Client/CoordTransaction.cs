@@ -2,7 +2,7 @@ namespace Orleans.Coord.Client;
 
 /// <summary>What one operation of a committed transaction did.</summary>
 /// <param name="Path">The znode.</param>
-public abstract record TransactionResult(string Path);
+public closed record TransactionResult(string Path);
 
 /// <summary>A create. The path includes the number that the server has appended in a sequential mode.</summary>
 /// <param name="Path">The znode.</param>

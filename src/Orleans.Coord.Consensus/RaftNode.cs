@@ -436,22 +436,21 @@ public sealed class RaftNode
     /// </summary>
     private bool AnswerLowerTerm(Message message)
     {
-        switch (message)
+        Message? answer = message switch
         {
-            case ReadIndexRequest or ReadIndexResponse:
-                return true;
-            case Append or Heartbeat or InstallSnapshot:
-                _outbox.Send(new AppendResponse(Id, message.From, Term, false, default, default, default));
-                return false;
-            case PreVote:
-                _outbox.Send(new PreVoteResponse(Id, message.From, Term, false));
-                return false;
-            case RequestVote:
-                _outbox.Send(new RequestVoteResponse(Id, message.From, Term, false));
-                return false;
-            default:
-                return false;
+            Append or Heartbeat or InstallSnapshot =>
+                new AppendResponse(Id, message.From, Term, false, default, default, default),
+            PreVote => new PreVoteResponse(Id, message.From, Term, false),
+            RequestVote => new RequestVoteResponse(Id, message.From, Term, false),
+            ReadIndexRequest or ReadIndexResponse or TimeoutNow or AppendResponse or HeartbeatResponse
+                or InstallSnapshotResponse or PreVoteResponse or RequestVoteResponse => null,
+        };
+        if (answer is not null)
+        {
+            _outbox.Send(answer);
         }
+
+        return message is ReadIndexRequest or ReadIndexResponse;
     }
 
     private void Dispatch(Message message)

@@ -4,7 +4,7 @@ namespace Orleans.Coord.Consensus;
 /// <param name="From">The sender.</param>
 /// <param name="To">The receiver.</param>
 /// <param name="Term">The sender's term; in <see cref="PreVote"/> the term it would campaign for.</param>
-public abstract record Message(ReplicaId From, ReplicaId To, Term Term);
+public closed record Message(ReplicaId From, ReplicaId To, Term Term);
 
 /// <summary>A candidate asks for a vote (Raft paper, section 5.2).</summary>
 /// <param name="From">The candidate.</param>

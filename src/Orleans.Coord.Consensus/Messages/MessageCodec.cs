@@ -18,7 +18,7 @@ public static class MessageCodec
 
     private const byte Version = 1;
 
-    // Versions before 0.5.0 send the kind 5, so this number must not be used again.
+    // These numbers are on the wire, so they never change.
     private enum Kind : byte
     {
         RequestVote = 1,
@@ -90,7 +90,6 @@ public static class MessageCodec
         TimeoutNow => Kind.TimeoutNow,
         ReadIndexRequest => Kind.ReadIndexRequest,
         ReadIndexResponse => Kind.ReadIndexResponse,
-        _ => throw new InvariantException($"no kind for {message.GetType().Name}"),
     };
 
     private static void WriteBody(Message message, ref Writer to)

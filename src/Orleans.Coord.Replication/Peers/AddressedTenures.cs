@@ -36,6 +36,10 @@ internal readonly record struct AddressedTenures(ushort From, ushort To)
     }
 
     /// <summary>Whether a leader or a candidate sends the message to the members of its configuration.</summary>
-    public static bool IsOrder(Message message) =>
-        message is Append or Heartbeat or InstallSnapshot or TimeoutNow or RequestVote or PreVote;
+    public static bool IsOrder(Message message) => message switch
+    {
+        Append or Heartbeat or InstallSnapshot or TimeoutNow or RequestVote or PreVote => true,
+        AppendResponse or HeartbeatResponse or InstallSnapshotResponse or RequestVoteResponse or PreVoteResponse
+            or ReadIndexRequest or ReadIndexResponse => false,
+    };
 }

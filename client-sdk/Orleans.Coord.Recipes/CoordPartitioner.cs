@@ -112,8 +112,7 @@ public sealed class CoordPartitioner : ICoordPartitioner
         CancellationToken cancellationToken)
     {
         var workers = new CoordGroup(client, _workers) { NeedsOwners = true };
-        // Workers of 0.5.0 tell only the number, and divide the partitions in another way. Together with them, some
-        // partitions would be nobody's. The added word makes both kinds of worker take turns, as two numbers do.
+        // Workers work together only if they tell the same number, and the same way to divide the partitions.
         byte[] partitions = Encoding.UTF8.GetBytes($"{NameOf(Partitions)} rendezvous");
         CoordHandle membership =
             await workers.JoinAsync(worker, partitions, null, cancellationToken).ConfigureAwait(false);

@@ -215,7 +215,7 @@ public sealed partial class JobTests
     }
 
     [Fact]
-    public async Task A_pause_of_the_last_release_goes_on_in_a_form_that_both_read()
+    public async Task A_pause_that_0_5_0_has_stored_goes_on()
     {
         await Source.CreateValue(Path).SetAsync("""
             {"steered":{"schedule":"@hourly","timeZone":"UTC","after":"2030-03-29T09:00:00+00:00","next":
@@ -227,9 +227,7 @@ public sealed partial class JobTests
         await Jobs.RunNowAsync(Name);
         await RanAsync(Hour(12), "succeeded");
         JsonNode state = await StateAsync();
-        Assert.Equal(
-            ("ann", true, "web:1"),
-            ((string?)state["paused"]!["by"], (bool?)state["takesOrders"], (string?)state["earlier"]![0]!["runner"]));
+        Assert.Equal(("ann", "web:1"), ((string?)state["paused"]!["by"], (string?)state["earlier"]![0]!["runner"]));
         Assert.Single(_journal.Runs);
     }
 

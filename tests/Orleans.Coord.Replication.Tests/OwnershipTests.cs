@@ -48,38 +48,4 @@ public sealed class OwnershipTests
 
         Assert.Equal(FirstZxids.At(now), zxid);
     }
-
-    [Fact]
-    public void An_unwanted_owner_is_replaced_although_it_answers_and_writes_but_its_successor_is_not()
-    {
-        var silo = new Ownership(new OwnerNote("new", "blue", 15));
-        var old = new OwnerNote("old", "blue", 15);
-        silo.Read(0, new SeenHead(new HeadMark(3, 10), old), isYoungest: true);
-        Assert.Equal(OwnershipAction.Probe, silo.Probed(quietMs: 0, new LogMemory(new HeadMark(3, 11), 3)).Action);
-
-        silo.UnwantedEpoch = 3;
-        Assert.Equal(OwnershipAction.Read, silo.Probed(quietMs: 0, new LogMemory(new HeadMark(3, 12), 3)).Action);
-        Assert.Equal(OwnershipAction.Claim, silo.Read(9, new SeenHead(new HeadMark(3, 13), old), true).Action);
-        Assert.False(silo.IsHeadKnown);
-
-        silo.Ended(10, written: default, hasServed: false, hasFailed: false);
-        var successor = new OwnerNote("other", "blue", 15);
-        Assert.Equal(OwnershipAction.Probe, silo.Read(11, new SeenHead(new HeadMark(4, 14), successor), true).Action);
-    }
-
-    [Theory]
-    [InlineData(false, 200)]
-    [InlineData(true, 3000)]
-    public void A_silo_that_gives_way_claims_a_released_head_later(bool givesWay, long expectedMs)
-    {
-        var silo = new Ownership(new OwnerNote("new", "blue", 15)) { GivesWay = givesWay };
-        var head = new SeenHead(new HeadMark(3, 10), new OwnerNote("old", "blue", 15) { IsReleased = true });
-        long nowMs = 0;
-        for (; silo.Read(nowMs, head, isYoungest: true).Action != OwnershipAction.Claim; nowMs += 200)
-        {
-            silo.Asked([]);
-        }
-
-        Assert.Equal(expectedMs, nowMs);
-    }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -48,10 +47,6 @@ internal sealed record JobState(
     /// <summary>Whether the occurrence before that of <see cref="Last"/> has failed.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool FailedBefore { get; init; }
-
-    /// <summary>Without it, the hosts and tools of 0.5.0 refuse to run the job by hand.</summary>
-    [SuppressMessage("Performance", "CA1822", Justification = "Only members of an instance are written")]
-    public bool TakesOrders => true;
 
     /// <summary>Who has paused the job; null if it is not paused.</summary>
     public JobOrder? Paused { get; init; }

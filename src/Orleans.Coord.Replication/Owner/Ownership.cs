@@ -70,9 +70,6 @@ internal sealed class Ownership(OwnerNote own)
     // The time that the silo whose turn it is gets ahead of the others.
     private const int TurnMs = 1000;
 
-    // The time that a silo which gives way lets pass, so that any other one comes first.
-    private const int GivingWayMs = 3 * TurnMs;
-
     // The silos of the owner's own cluster go first.
     private const int StrangerMs = 10_000;
 
@@ -117,12 +114,6 @@ internal sealed class Ownership(OwnerNote own)
     /// </summary>
     public OwnerNote Claim => own with { Level = Head?.Note.Level ?? own.Level };
 
-    /// <summary>Whether other silos should take the log first, because they cannot use it through this one.</summary>
-    public bool GivesWay { get; set; }
-
-    /// <summary>An epoch whose owner cannot serve this silo. It is replaced although it lives. 0 for none.</summary>
-    public long UnwantedEpoch { get; set; }
-
     /// <summary>The store has answered a read.</summary>
     /// <param name="nowMs">The time of the answer.</param>
     /// <param name="head">Null if there is none.</param>
@@ -142,12 +133,7 @@ internal sealed class Ownership(OwnerNote own)
         (_hasAsked, _isUnsure) = (_hasAsked && !hasChanged, _isUnsure && !hasChanged);
         bool isStrange = head is not null && head.Note.Cluster != own.Cluster;
         State = isStrange ? OwnershipState.OtherCluster : OwnershipState.Watching;
-        long leftMs = PatienceFor(head?.Note, isYoungest) + (GivesWay ? GivingWayMs : 0) - _unchangedMs;
-        if (head is not null && mark.Epoch == UnwantedEpoch)
-        {
-            // A living owner changes the head between any two reads, and its probes have told all that it remembers.
-            (leftMs, _hasAsked) = (0, true);
-        }
+        long leftMs = PatienceFor(head?.Note, isYoungest) - _unchangedMs;
 
         // A dead owner lets the question wait for as long as a probe. That time is part of the patience.
         if (!_hasAsked && leftMs <= (hasChanged ? 0 : ProbeMs))
@@ -209,7 +195,7 @@ internal sealed class Ownership(OwnerNote own)
     public OwnershipStep Probed(long? quietMs, LogMemory? known)
     {
         Memory = Memory.With(known ?? LogMemory.None);
-        if (quietMs <= PulseMs + ProbeMs && Head?.Mark.Epoch != UnwantedEpoch)
+        if (quietMs <= PulseMs + ProbeMs)
         {
             (State, _watched) = (OwnershipState.Following, null);
             return new(OwnershipAction.Probe, ProbeMs);

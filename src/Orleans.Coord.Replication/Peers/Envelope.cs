@@ -69,20 +69,17 @@ internal enum EnvelopeKind : byte
 /// <summary>
 /// Writes this member's envelopes, one after the other, into one buffer. Reads those of other members.
 /// </summary>
-/// <param name="level">The second byte of this member's envelopes.</param>
+/// <param name="level">The highest feature level that this member knows.</param>
 internal sealed class Envelope(byte level)
 {
     /// <summary>Bytes of kind and level.</summary>
     public const int HeaderBytes = 2;
 
-    // Members of 0.5.0 set the highest bit of the second byte. It is no part of the level.
-    private const byte LevelBits = 0x7F;
-
     private const int KeptBytes = 8 << 20;
 
     private ArrayBufferWriter<byte> _buffer = new();
 
-    /// <summary>The second byte of this member's envelopes.</summary>
+    /// <summary>The highest feature level that this member knows.</summary>
     public byte Level => level;
 
     /// <summary>The envelope as far as it is written.</summary>
@@ -90,9 +87,6 @@ internal sealed class Envelope(byte level)
 
     /// <summary>Where its body is appended.</summary>
     public IBufferWriter<byte> Body => _buffer;
-
-    /// <summary>The feature level in a second byte.</summary>
-    public static byte FeatureLevel(byte level) => (byte)(level & LevelBits);
 
     /// <summary>Reads an envelope's head. Returns false if the bytes are not one.</summary>
     public static bool TryRead(

@@ -225,7 +225,7 @@ internal sealed class PeerDisks(
         {
             _told = (Own, isTreeFull, clock.Now.MonotonicMs);
             Envelope report = links.Begin(EnvelopeKind.Disk).Write([(byte)Own]);
-            // Older versions read a report with a limit as a roomy disk. So a low disk goes without one.
+            // A member takes a limit only from a roomy disk, and would drop a low disk's report with one.
             if (isTreeFull && Own == DiskState.Roomy)
             {
                 report.WriteLong(tree.MaxBytes);

@@ -7,7 +7,7 @@ namespace Orleans.Coord.Replication;
 /// else uses the link directly and does not wait behind them.
 /// </summary>
 /// <param name="transport">The links.</param>
-/// <param name="level">The second byte of this member's envelopes.</param>
+/// <param name="level">The highest feature level that this member knows.</param>
 /// <param name="firstMessage">Gives numbers that no earlier run has used.</param>
 internal sealed class PeerLanes(IPeerTransport transport, byte level, Func<int> firstMessage)
 {

@@ -155,7 +155,7 @@ internal sealed class PeerLinks
     }
 
     /// <summary>The feature level that a member knows; 0 for one that is not linked.</summary>
-    public byte FeatureLevelOf(ReplicaId member) => Envelope.FeatureLevel(_levels.GetValueOrDefault(member));
+    public byte FeatureLevelOf(ReplicaId member) => _levels.GetValueOrDefault(member);
 
     /// <summary>The link to a member broke.</summary>
     public void Unreachable(ReplicaId peer)

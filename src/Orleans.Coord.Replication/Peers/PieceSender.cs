@@ -45,7 +45,7 @@ internal sealed class PieceSender(PieceSender.SendEnvelope send, int before)
     /// <summary>Whether something waits. If so, envelopes that must keep their order have to wait behind it.</summary>
     public bool IsBusy => _current is not null;
 
-    /// <summary>The second byte of this member's envelopes.</summary>
+    /// <summary>The highest feature level that this member knows.</summary>
     public byte Level { get; init; }
 
     /// <summary>

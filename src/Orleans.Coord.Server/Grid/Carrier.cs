@@ -33,7 +33,6 @@ internal abstract class Carrier : IConnectionCarrier, ICoordFrontend
         // A read without room waits for the first bytes, and takes none.
         await wire.ReceiveAsync(Memory<byte>.Empty);
         spoke();
-        await PrepareAsync(ending.Token);
         await using CancellationTokenRegistration moved = Ends.Register(ending.Cancel);
         if (Here is { } gateway)
         {
@@ -89,9 +88,6 @@ internal abstract class Carrier : IConnectionCarrier, ICoordFrontend
             return last = buffer[..(last is null ? count : await ReceiveAsync(wire, buffer))];
         }
     }
-
-    /// <summary>Runs when a client has spoken, before its way is chosen. Never fails.</summary>
-    protected virtual Task PrepareAsync(CancellationToken ending) => Task.CompletedTask;
 
     // The member must hear of a reset as of any other close by the client, because it may start a disconnect grace.
     private static async ValueTask<int> ReceiveAsync(ClientWire wire, byte[] buffer)

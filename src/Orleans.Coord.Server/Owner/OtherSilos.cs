@@ -11,7 +11,6 @@ namespace Orleans.Coord.Server.Owner;
 internal sealed class OtherSilos(SiloAddress self, IServiceProvider services)
 {
     private static readonly GrainType _ownerGrain = GrainType.Create("coord.owner");
-    private static readonly GrainType _newerGrain = GrainType.Create("coord.gridsilo");
 
     private readonly IGrainFactory _grains = services.GetRequiredService<IGrainFactory>();
     private readonly IClusterManifestProvider _manifests = services.GetRequiredService<IClusterManifestProvider>();
@@ -22,12 +21,6 @@ internal sealed class OtherSilos(SiloAddress self, IServiceProvider services)
 
     /// <summary>Those that are active.</summary>
     public IEnumerable<SiloAddress> Active => Where(static status => status == SiloStatus.Active);
-
-    /// <summary>
-    /// Whether a silo is known to run 0.5.0. Such a silo cannot reach a newer owner. As the owner, it serves the
-    /// sessions of newer silos, but not their sockets.
-    /// </summary>
-    public bool IsOld(SiloAddress silo) => Lacks(silo, _newerGrain);
 
     /// <summary>Asks one of them for its report; null if it has no part in the log.</summary>
     public async Task<OwnerReport?> AskAsync(SiloAddress silo)
@@ -69,9 +62,9 @@ internal sealed class OtherSilos(SiloAddress self, IServiceProvider services)
         }
 
         return cluster.Members.Values.Where(silo => isWanted(silo.Status)).Select(static silo => silo.SiloAddress)
-            .Where(silo => !silo.Equals(self) && !_withoutLog.ContainsKey(silo) && !Lacks(silo, _ownerGrain));
+            .Where(silo => !silo.Equals(self) && !_withoutLog.ContainsKey(silo) && !LacksOwnerGrain(silo));
     }
 
-    private bool Lacks(SiloAddress silo, GrainType grain) =>
-        _manifests.Current.Silos.TryGetValue(silo, out var manifest) && !manifest.Grains.ContainsKey(grain);
+    private bool LacksOwnerGrain(SiloAddress silo) =>
+        _manifests.Current.Silos.TryGetValue(silo, out var manifest) && !manifest.Grains.ContainsKey(_ownerGrain);
 }

@@ -13,14 +13,4 @@ internal sealed class OwnerCarrier(Func<OwnerSilo> silo) : Carrier
 
     public override Task<SessionLink?> OpenAsync(CarriedSocket? socket, CancellationToken ending) =>
         silo().Route.ConnectAsync(socket, ending);
-
-    protected override async Task PrepareAsync(CancellationToken ending)
-    {
-        OwnerRoute route = silo().Route;
-        if (silo().TryReplaceOldOwner(route))
-        {
-            await Task.Delay(Timeout.Infinite, route.Ends).WaitAsync(ending)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-    }
 }

@@ -35,12 +35,6 @@ internal static partial class OwnerLog
     public static partial void Waits(ILogger logger, string reason);
 
     [LoggerMessage(
-        1459, LogLevel.Warning,
-        "A client has connected to this silo's port, and the log's owner {Owner} runs 0.5.0, which cannot serve it. So "
-        + "this silo takes the log over. Silos of 0.5.0 serve no locks from now on: finish the upgrade")]
-    public static partial void ReplacesOldOwner(ILogger logger, SiloAddress owner);
-
-    [LoggerMessage(
         1447, LogLevel.Error,
         "This silo serves no ZooKeeper clients, because its port is not available. Choose another ClientPort")]
     public static partial void NoPort(ILogger logger, Exception error);

@@ -45,7 +45,6 @@ internal sealed class OwnerSilo : IOwnerSilo
     private StoredRecord? _record;
     private Task _firstFilterCheck = Task.CompletedTask;
     private Task? _firstAnswer;
-    private long _unwantedEpoch;
 
     public OwnerSilo(CoordSettings settings, IServiceProvider services, ILoggerFactory loggers)
     {
@@ -95,23 +94,6 @@ internal sealed class OwnerSilo : IOwnerSilo
 
     public Task WaitForOwnerAsync(CancellationToken cancelled) => _route.WaitAsync(cancelled);
 
-    /// <summary>Takes the log from an owner that cannot serve this silo's sockets. Returns whether it does.</summary>
-    public bool TryReplaceOldOwner(OwnerRoute route)
-    {
-        if (route.Owner is not { } owner || !_others.IsOld(owner))
-        {
-            return false;
-        }
-
-        if (Interlocked.Exchange(ref _unwantedEpoch, route.Epoch) != route.Epoch)
-        {
-            OwnerLog.ReplacesOldOwner(_logger, owner);
-            Doubt();
-        }
-
-        return true;
-    }
-
     public bool TryServe(CarriedClient client)
     {
         GatewayServer? gateway = Serving?.Gateway;
@@ -138,7 +120,6 @@ internal sealed class OwnerSilo : IOwnerSilo
                 await (_ownership.State == OwnershipState.Following
                     ? _doubts.WaitAsync(step.AfterMs, stop)
                     : Task.Delay(step.AfterMs, stop));
-                _ownership.UnwantedEpoch = Volatile.Read(ref _unwantedEpoch);
                 step = await (step.Action switch
                 {
                     OwnershipAction.Read => ReadAsync(store, stop),
@@ -238,7 +219,6 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
 
         _record = found?.Record;
-        _ownership.GivesWay = OthersBeside(found?.Head.Note).Any(_others.IsOld);
         OwnershipStep next = _ownership.Read(Environment.TickCount64, found?.Head, IsYoungestBeside(found?.Head.Note));
         if (_ownership.Head is ({ } mark, { IsReleased: false } note) && mark.Epoch > _route.Epoch
             && note.Silo != _own.Silo)
@@ -405,10 +385,7 @@ internal sealed class OwnerSilo : IOwnerSilo
     }
 
     private bool IsYoungestBeside(OwnerNote? owner) =>
-        !OthersBeside(owner).Any(silo => silo.CompareTo(Self) > 0);
-
-    private IEnumerable<SiloAddress> OthersBeside(OwnerNote? owner) =>
-        _others.Active.Where(silo => silo.ToParsableString() != owner?.Silo);
+        !_others.Active.Any(silo => silo.ToParsableString() != owner?.Silo && silo.CompareTo(Self) > 0);
 
     private void TellWhyItWaits()
     {

@@ -11,13 +11,13 @@ public sealed class PeerPartsTests
     [Fact]
     public void An_envelope_is_read_as_it_was_written()
     {
-        var envelope = new Envelope(0x85);
+        var envelope = new Envelope(5);
         foreach (EnvelopeKind kind in Enum.GetValues<EnvelopeKind>())
         {
             envelope.Begin(kind).WriteLong(-5).Write([1, 2, 3]);
             Assert.True(Envelope.TryRead(
                 envelope.Written.ToArray(), out EnvelopeKind read, out byte level, out ReadOnlyMemory<byte> body));
-            Assert.Equal((kind, (byte)5), (read, Envelope.FeatureLevel(level)));
+            Assert.Equal((kind, (byte)5), (read, level));
             Assert.Equal(-5, BinaryPrimitives.ReadInt64BigEndian(body.Span));
             Assert.Equal([1, 2, 3], body[8..].ToArray());
         }

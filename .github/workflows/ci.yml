@@ -17,7 +17,6 @@ jobs:
           global-json-file: global.json
       - run: sudo --preserve-env=PATH,DOTNET_ROOT .ci/run
 
-  # The tests build for .NET 11 only, but the packages also target .NET 8 and 10.
   packages:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -1,10 +1,9 @@
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
-using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Coord.Client.Grains;
 using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Clustering;
 
 namespace Microsoft.Extensions.DependencyInjection;
 
@@ -27,9 +26,13 @@ public static class CoordGrainServiceCollectionExtensions
             services.AddSingleton(new GrainClientSetup(configure));
         }
 
-        services.TryAddSingleton<GatewayConnections>();
-        services.TryAddEnumerable(
-            ServiceDescriptor.Singleton<IPostConfigureOptions<ClientConnectionOptions>, WatchGateways>());
+        if (!services.Any(static service => service.ServiceType == typeof(GatewayConnections)))
+        {
+            services.AddSingleton<GatewayConnections>();
+            OrleansClientConnections.AddLast<GatewayConnections>(
+                services, static (gateways, connection) => gateways.WatchOutbound(connection));
+        }
+
         services.TryAddSingleton(static provider =>
         {
             var options = new CoordClientOptions();
@@ -46,12 +49,6 @@ public static class CoordGrainServiceCollectionExtensions
         });
         services.AddCoordNamespaces();
         return services;
-    }
-
-    private sealed class WatchGateways(GatewayConnections gateways) : IPostConfigureOptions<ClientConnectionOptions>
-    {
-        public void PostConfigure(string? name, ClientConnectionOptions options) =>
-            options.ConfigureConnection(gateways.WatchOutbound);
     }
 }
 

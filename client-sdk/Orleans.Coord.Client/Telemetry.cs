@@ -32,7 +32,7 @@ internal static class Telemetry
     private static readonly ConcurrentDictionary<OpCode, string> Methods = new();
     private static readonly Histogram<double> Duration = Meter.CreateHistogram<double>(
         "rpc.client.call.duration", "s", "Duration of requests, including waits and repeats", tags: null,
-        Histograms.Buckets(Buckets));
+        new InstrumentAdvice<double> { HistogramBucketBoundaries = Buckets });
 
     private static readonly Counter<long> Connections = Meter.CreateCounter<long>(
         "coord.client.connections", "{connection}", "Connections that attached a session");

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Placement;
@@ -37,13 +36,12 @@ public static class CoordSiloBuilderExtensions
         silo.Services.Insert(0, ServiceDescriptor.Singleton<IOutgoingGrainCallFilter, UntracedCalls>());
         var connections = new SiloConnections();
         silo.Services.AddSingleton(connections);
-        silo.Services.PostConfigure<SiloConnectionOptions>(connections.Watch);
+        OrleansConnections.AddLast(silo.Services, OrleansLink.FromSilos, connections.Watch);
+        OrleansConnections.AddLast(silo.Services, OrleansLink.ToSilos, connections.Watch);
         var clients = new GatewayConnections();
         silo.Services.AddSingleton(clients);
         // First, so that it comes before any TLS.
-        silo.Services.Insert(0, ServiceDescriptor.Singleton<IConfigureOptions<SiloConnectionOptions>>(
-            new ConfigureOptions<SiloConnectionOptions>(
-                options => options.ConfigureGatewayInboundConnection(clients.WatchInbound))));
+        OrleansConnections.AddFirst(silo.Services, OrleansLink.FromClients, clients.WatchInbound);
         return silo;
     }
 

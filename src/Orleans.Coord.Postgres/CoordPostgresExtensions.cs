@@ -1,7 +1,9 @@
+using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using Orleans.Configuration;
+using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Postgres;
 using Orleans.Coord.Server;
 using Orleans.Coord.Server.Clustered;
@@ -85,18 +87,17 @@ public static class CoordPostgresExtensions
         // after all replicas were killed waits until their rows are three of these periods old.
         OrleansDefaults.Add<ClusterMembershipOptions>(services, static membership =>
             membership.TableRefreshTimeout = membership.IAmAliveTablePublishTimeout = Reachability.Period);
-        services.AddOptions<SiloConnectionOptions>().Configure<IServiceProvider>(static (connections, all) =>
-        {
-            // Orleans runs these when it opens the port. The key has been read by then.
-            connections.ConfigureSiloInboundConnection(port => Tls()?.Accept(port));
-            connections.ConfigureSiloOutboundConnection(connection => Tls()?.Dial(connection));
 
-            OrleansTls? Tls() => all.GetRequiredService<ApplicationStart>().Tls;
-        });
+        // Orleans runs these when it opens the port. The key has been read by then.
+        OrleansConnections.Add(services, OrleansLink.FromSilos, static port => TlsOf(port)?.Accept(port));
+        OrleansConnections.Add(services, OrleansLink.ToSilos, static connection => TlsOf(connection)?.Dial(connection));
         silo.AddCoord(coord =>
         {
             coord.GrainStorage = IClusterDatabase.ProviderName;
             options.Settings.ToList().ForEach(coord.Settings.Add);
         });
     }
+
+    private static OrleansTls? TlsOf(IConnectionBuilder connection) =>
+        connection.ApplicationServices.GetRequiredService<ApplicationStart>().Tls;
 }

@@ -7,7 +7,7 @@ using Orleans.Storage;
 namespace Application.Tests;
 
 /// <summary>Grain states in an ensemble to which the silos log in by certificates.</summary>
-public sealed class CertificateLoginTests : IAsyncLifetime, IAsyncDisposable
+public sealed class CertificateLoginTests : IAsyncLifetime
 {
     private const string Section = "--Orleans:GrainStorage:Default";
 
@@ -16,7 +16,7 @@ public sealed class CertificateLoginTests : IAsyncLifetime, IAsyncDisposable
     private readonly OwnCluster _hosts = new();
     private CoordTestServer _server = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         using var key = RSA.Create(2048);
         var request = new CertificateRequest("CN=ca", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
@@ -40,8 +40,6 @@ public sealed class CertificateLoginTests : IAsyncLifetime, IAsyncDisposable
             options.Settings["ClientTls:Authorities"] = FileOf("ca");
         });
     }
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     public async ValueTask DisposeAsync()
     {

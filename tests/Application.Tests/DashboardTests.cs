@@ -14,7 +14,7 @@ using Orleans.Coord.Testing;
 namespace Application.Tests;
 
 /// <summary><c>MapCoordDashboard</c>: whom it answers, and what an operator does there in each way to run.</summary>
-public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
+public sealed class DashboardTests : IAsyncLifetime
 {
     private const string JobPath = "/scheduled-jobs/Failing";
 
@@ -24,7 +24,7 @@ public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
         Timeout = Eventually.Patience,
     };
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
     public async ValueTask DisposeAsync()
     {
@@ -35,8 +35,6 @@ public sealed class DashboardTests : IAsyncLifetime, IAsyncDisposable
             await last.DisposeAsync();
         }
     }
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     [Theory]
     [InlineData("service")]

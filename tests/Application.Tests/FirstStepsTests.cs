@@ -9,15 +9,15 @@ namespace Application.Tests;
 /// <summary>One developer on one machine. These tests change the current directory, so they run alone.</summary>
 [Collection(nameof(FirstStepsTests))]
 [CollectionDefinition(nameof(FirstStepsTests), DisableParallelization = true)]
-public sealed class FirstStepsTests : IAsyncLifetime, IAsyncDisposable
+public sealed class FirstStepsTests : IAsyncLifetime
 {
     private readonly string _before = Environment.CurrentDirectory;
     private readonly OwnCluster _cluster = new();
 
-    public Task InitializeAsync()
+    public ValueTask InitializeAsync()
     {
         Environment.CurrentDirectory = _cluster.Folder;
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     public ValueTask DisposeAsync()
@@ -25,8 +25,6 @@ public sealed class FirstStepsTests : IAsyncLifetime, IAsyncDisposable
         Environment.CurrentDirectory = _before;
         return _cluster.DisposeAsync();
     }
-
-    Task IAsyncLifetime.DisposeAsync() => DisposeAsync().AsTask();
 
     [Fact]
     public async Task One_silo_needs_no_arguments_and_keeps_its_data_even_if_its_port_is_taken_later()

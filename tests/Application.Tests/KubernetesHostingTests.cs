@@ -23,9 +23,9 @@ public sealed class KubernetesHostingTests : IAsyncLifetime
     private readonly OwnCluster _cluster = new();
     private readonly WebApplication _api = NewApiServer();
 
-    public Task InitializeAsync() => _api.StartAsync();
+    public async ValueTask InitializeAsync() => await _api.StartAsync();
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
         await _api.DisposeAsync();

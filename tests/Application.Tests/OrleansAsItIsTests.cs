@@ -11,9 +11,9 @@ public sealed class OrleansAsItIsTests : IAsyncLifetime
 {
     private readonly OwnCluster _cluster = new();
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync() => await _cluster.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _cluster.DisposeAsync();
 
     [Fact]
     public void System_calls_keep_their_time_out()

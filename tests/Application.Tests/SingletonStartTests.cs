@@ -18,9 +18,9 @@ public sealed class SingletonStartTests : IAsyncLifetime
     private readonly Witness _witness = new();
     private CoordTestServer _server = null!;
 
-    public async Task InitializeAsync() => _server = await CoordTestServer.StartAsync();
+    public async ValueTask InitializeAsync() => _server = await CoordTestServer.StartAsync();
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _silos.DisposeAsync();
         await _server.DisposeAsync();

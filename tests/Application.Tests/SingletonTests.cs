@@ -111,7 +111,7 @@ public sealed class SingletonTests : TwoSilos
     private IGrainStorageSerializer Released =>
         Cluster.Silos[0].ServiceProvider.GetRequiredService<IGrainStorageSerializer>();
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         await Eventually.TrueAsync(() => !_runs.Begun.IsEmpty, "the singleton works");
@@ -232,7 +232,7 @@ public sealed class UnreadableSingletonTests
     public async Task A_state_that_could_not_be_read_back_stops_the_start()
     {
         var silos = new Silos();
-        Exception error = await Assert.ThrowsAnyAsync<Exception>(silos.InitializeAsync);
+        Exception error = await Assert.ThrowsAnyAsync<Exception>(async () => await silos.InitializeAsync());
         await silos.DisposeAsync();
         Assert.Contains("The singleton UnmarkedGrain could not read its state", $"{error}", StringComparison.Ordinal);
     }

@@ -12,7 +12,7 @@ public class TwoSilos : IAsyncLifetime
 
     public static void Patient(CoordClientOptions options) => options.SessionTimeout = TimeSpan.FromSeconds(40);
 
-    public virtual async Task InitializeAsync()
+    public virtual async ValueTask InitializeAsync()
     {
         Server = await CoordTestServer.StartAsync();
         var builder = new InProcessTestClusterBuilder(2);
@@ -29,7 +29,7 @@ public class TwoSilos : IAsyncLifetime
         await Cluster.DeployAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Cluster.DisposeAsync();
         await Server.DisposeAsync();

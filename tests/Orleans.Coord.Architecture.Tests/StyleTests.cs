@@ -44,5 +44,15 @@ public sealed class StyleTests
         });
     }
 
+    [Fact]
+    public void Only_one_class_for_silos_and_one_for_clients_use_what_Orleans_11_removes()
+    {
+        string[] options = ["Silo" + "ConnectionOptions", "Client" + "ConnectionOptions"];
+        Assert.Equal(
+            ["OrleansClientConnections.cs", "OrleansConnections.cs"],
+            Repository.Sources().Where(f => options.Any(File.ReadAllText(Full(f)).Contains))
+                .Select(Path.GetFileName).Order(StringComparer.Ordinal));
+    }
+
     private static string Full(string file) => Path.Combine(Repository.Root, file);
 }

@@ -15,7 +15,7 @@ public sealed class FilesTests : IAsyncLifetime
     private CoordTestServer _server = null!;
     private CoordClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await CoordTestServer.StartAsync(static options => options.Settings["MaxReplyBytes"] = "2000000");
         _client = await _server.ConnectAsync(
@@ -23,7 +23,7 @@ public sealed class FilesTests : IAsyncLifetime
         _coord.Environment["COORD_SERVERS"] = _server.ConnectionString;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _client.DisposeAsync();
         await _server.DisposeAsync();

@@ -12,7 +12,7 @@ public sealed class JsonOutputTests : IAsyncLifetime
     private CoordTestServer _server = null!;
     private CoordClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await CoordTestServer.StartAsync(static options => options.Settings["FourLetterWords"] = "*");
         _client = await _server.ConnectAsync();
@@ -22,7 +22,7 @@ public sealed class JsonOutputTests : IAsyncLifetime
         await _client.CreateAsync("/mine", mode: CreateMode.Ephemeral);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _client.DisposeAsync();
         await _server.DisposeAsync();

@@ -9,14 +9,14 @@ public sealed class MovedQueueTests : IAsyncLifetime
     private CoordTestServer _server = null!;
     private CoordClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await CoordTestServer.StartAsync();
         _client = await _server.ConnectAsync();
         _coord.Environment["COORD_SERVERS"] = _server.ConnectionString;
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _client.DisposeAsync();
         await _server.DisposeAsync();

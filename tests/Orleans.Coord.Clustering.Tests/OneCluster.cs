@@ -16,7 +16,7 @@ public sealed class OneCluster : IAsyncLifetime
 
     private IServiceProvider Services => _cluster.Silos[0].ServiceProvider;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await CoordTestServer.StartAsync();
         var builder = new InProcessTestClusterBuilder(2);
@@ -28,7 +28,7 @@ public sealed class OneCluster : IAsyncLifetime
         await _cluster.DeployAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
         await _server.DisposeAsync();

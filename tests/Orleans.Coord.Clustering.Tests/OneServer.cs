@@ -11,13 +11,13 @@ public sealed class OneServer : IAsyncLifetime
 
     internal CoordDataSource Clients { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Server = await CoordTestServer.StartAsync();
         Clients = Server.CreateDataSource(static options => options.ConnectTimeout = Timeout.InfiniteTimeSpan);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Clients.DisposeAsync();
         await Server.DisposeAsync();

@@ -94,9 +94,9 @@ public sealed class SingletonTests : IAsyncLifetime
     private ITallyGrain Tally =>
         _cluster.Silos[0].ServiceProvider.GetRequiredService<IGrainFactory>().GetGrain<ITallyGrain>(0);
 
-    public async Task InitializeAsync() => _server = await CoordTestServer.StartAsync();
+    public async ValueTask InitializeAsync() => _server = await CoordTestServer.StartAsync();
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _cluster.DisposeAsync();
         await _server.DisposeAsync();

@@ -218,8 +218,8 @@ public sealed class ClientSessionGrainTests(ClientSessionGrainTests.Fixture fixt
             },
         };
 
-        public Task InitializeAsync() => Grid.InitializeAsync();
+        public ValueTask InitializeAsync() => Grid.InitializeAsync();
 
-        public Task DisposeAsync() => Grid.DisposeAsync();
+        public ValueTask DisposeAsync() => Grid.DisposeAsync();
     }
 }

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
-using Xunit.Abstractions;
 
 namespace Orleans.Coord.Grains.Tests;
 

@@ -60,7 +60,7 @@ public sealed class TestGrid : IAsyncLifetime
         await _cluster!.StopSiloAsync(silo);
     }
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         for (byte i = 0; i < Size; i++)
         {
@@ -87,7 +87,7 @@ public sealed class TestGrid : IAsyncLifetime
         await Task.WhenAll(_members.Select(member => member.ServeAsync()));
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (TestMember member in _members.Except(_stopped))
         {

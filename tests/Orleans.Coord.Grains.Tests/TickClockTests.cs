@@ -1,4 +1,3 @@
-
 namespace Orleans.Coord.Grains.Tests;
 
 public sealed class TickClockTests : IDisposable

@@ -9,9 +9,9 @@ public sealed class ZnodeWatchFailoverTests : IAsyncLifetime
 {
     private readonly TestGrid _grid = new();
 
-    public Task InitializeAsync() => _grid.InitializeAsync();
+    public ValueTask InitializeAsync() => _grid.InitializeAsync();
 
-    public Task DisposeAsync() => _grid.DisposeAsync();
+    public ValueTask DisposeAsync() => _grid.DisposeAsync();
 
     [Fact]
     public async Task A_stream_goes_on_at_another_silo_and_nothing_is_lost_or_comes_twice()

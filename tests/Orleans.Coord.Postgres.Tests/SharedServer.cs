@@ -1,7 +1,7 @@
 namespace Orleans.Coord.Postgres.Tests;
 
 /// <summary>A real PostgreSQL for all tests of a class. Its first database has the tables.</summary>
-public sealed class SharedServer : IAsyncLifetime, IDisposable
+public sealed class SharedServer : IAsyncLifetime
 {
     private PostgresServer? _server;
     private Database? _database;
@@ -10,7 +10,7 @@ public sealed class SharedServer : IAsyncLifetime, IDisposable
 
     internal Database Database => _database!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (PostgresServer.IsInstalled)
         {
@@ -27,11 +27,10 @@ public sealed class SharedServer : IAsyncLifetime, IDisposable
         _database = new Database(Server.ConnectionString, "The test's");
     }
 
-    public Task DisposeAsync() => Task.CompletedTask;
-
-    public void Dispose()
+    public ValueTask DisposeAsync()
     {
         _database?.Dispose();
         _server?.End();
+        return ValueTask.CompletedTask;
     }
 }

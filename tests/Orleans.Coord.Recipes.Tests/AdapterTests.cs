@@ -15,13 +15,13 @@ public sealed class AdapterTests : IAsyncLifetime
     private CoordTestServer _server = null!;
     private CoordDataSource _source = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await CoordTestServer.StartAsync();
         _source = _server.CreateDataSource();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _source.DisposeAsync();
         await _server.DisposeAsync();

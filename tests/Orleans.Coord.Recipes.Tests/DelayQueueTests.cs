@@ -11,13 +11,13 @@ public sealed class DelayQueueTests : IAsyncLifetime
     private CoordTestServer _server = null!;
     private CoordDataSource _source = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await CoordTestServer.StartAsync();
         _source = _server.CreateDataSource(Slow);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _source.DisposeAsync();
         await _server.DisposeAsync();

@@ -10,14 +10,14 @@ public sealed class KeptNodeTests : IAsyncLifetime
     private CoordDataSource _source = null!;
     private CoordClient _client = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await CoordTestServer.StartAsync(options => options.Settings["ExtendedTypes"] = "true");
         _source = _server.CreateDataSource();
         _client = await _server.ConnectAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _client.DisposeAsync();
         await _source.DisposeAsync();

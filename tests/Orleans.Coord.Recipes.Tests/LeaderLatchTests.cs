@@ -6,9 +6,9 @@ public sealed class LeaderLatchTests : IAsyncLifetime
 {
     private CoordTestServer _server = null!;
 
-    public async Task InitializeAsync() => _server = await CoordTestServer.StartAsync();
+    public async ValueTask InitializeAsync() => _server = await CoordTestServer.StartAsync();
 
-    public async Task DisposeAsync() => await _server.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _server.DisposeAsync();
 
     [Fact]
     public async Task The_first_leads_until_it_resigns_and_then_the_next()

@@ -14,13 +14,13 @@ public sealed class LeaseTests : IAsyncLifetime
 
     private CoordLease Lease => _source.CreateLease(Path);
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _server = await CoordTestServer.StartAsync(options => options.TimeProvider = _clock);
         _source = _server.CreateDataSource(PatientClient.Configure);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _source.DisposeAsync();
         await _server.DisposeAsync();

@@ -11,9 +11,9 @@ public sealed class LockHandOverTests : IAsyncLifetime
 
     private CoordTestServer Server => _server!;
 
-    public async Task InitializeAsync() => _server = await CoordTestServer.StartAsync();
+    public async ValueTask InitializeAsync() => _server = await CoordTestServer.StartAsync();
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (CoordClient client in _clients)
         {

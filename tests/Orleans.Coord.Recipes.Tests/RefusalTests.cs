@@ -6,7 +6,7 @@ namespace Orleans.Coord.Recipes.Tests;
 /// What recipes keep in the background outlives refusals. A right that is taken away for a while stands for all of
 /// them, as a full disk or a quota would.
 /// </summary>
-public sealed class RefusalTests : IAsyncLifetime, IDisposable
+public sealed class RefusalTests : IAsyncLifetime
 {
     private static readonly Acl[] ReadOnly = [new Acl(Permissions.Read | Permissions.Admin, "world", "anyone")];
     private static readonly Acl[] Open = [new Acl(Permissions.All, "world", "anyone")];
@@ -16,7 +16,7 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
     private CoordDataSource _source = null!;
     private CoordClient _owner = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         _log = new TestLog();
         _server = await CoordTestServer.StartAsync();
@@ -24,13 +24,12 @@ public sealed class RefusalTests : IAsyncLifetime, IDisposable
         _owner = await _server.ConnectAsync();
     }
 
-    public void Dispose() => _log.Dispose();
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await _owner.DisposeAsync();
         await _source.DisposeAsync();
         await _server.DisposeAsync();
+        _log.Dispose();
     }
 
     [Fact]

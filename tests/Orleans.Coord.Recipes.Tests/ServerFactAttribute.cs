@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Coord.Recipes.Tests;
 
 /// <summary>
@@ -9,7 +11,8 @@ public class ServerFactAttribute : FactAttribute
 {
     public const string Variable = "COORD_TEST_SERVER";
 
-    public ServerFactAttribute()
+    public ServerFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line)
     {
         if (string.IsNullOrEmpty(Environment.GetEnvironmentVariable(Variable)))
         {
@@ -22,5 +25,6 @@ public class ServerFactAttribute : FactAttribute
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class ServerTheoryAttribute : TheoryAttribute
 {
-    public ServerTheoryAttribute() => Skip = new ServerFactAttribute().Skip;
+    public ServerTheoryAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) => Skip = new ServerFactAttribute().Skip;
 }

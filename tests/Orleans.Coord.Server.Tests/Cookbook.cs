@@ -15,9 +15,9 @@ public sealed class Cookbook : IAsyncLifetime
 {
     private CoordTestServer _server = null!;
 
-    public async Task InitializeAsync() => _server = await CoordTestServer.StartAsync();
+    public async ValueTask InitializeAsync() => _server = await CoordTestServer.StartAsync();
 
-    public async Task DisposeAsync() => await _server.DisposeAsync();
+    public async ValueTask DisposeAsync() => await _server.DisposeAsync();
 
     [Fact]
     public async Task Lock_a_job()

@@ -14,7 +14,7 @@ public sealed class TwoOfThreeSilos : IAsyncLifetime
 
     public CoordNamespaces this[int silo] => _silos[silo].Services.GetRequiredService<CoordNamespaces>();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         string key = Path.Combine(_folder.FullName, "key");
         await File.WriteAllTextAsync(key, Convert.ToBase64String(RandomNumberGenerator.GetBytes(32)));
@@ -37,7 +37,7 @@ public sealed class TwoOfThreeSilos : IAsyncLifetime
         await third.StopAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Task.WhenAll(_silos.Select(static silo => silo.StopAsync()));
         Array.ForEach(_silos, static silo => silo.Dispose());

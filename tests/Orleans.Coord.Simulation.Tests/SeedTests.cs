@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Orleans.Coord.Simulation.Tests;
 
 /// <summary>Seeds through the whole simulator. `./coord test --long` runs more, and `./coord sim` any number.</summary>

@@ -11,14 +11,14 @@ public abstract class WithOneServer : IAsyncLifetime
 
     protected CoordClient Other { get; private set; } = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         Server = await CoordTestServer.StartAsync(static options => options.Settings["ContainerCheckMs"] = "10");
         Source = Server.CreateDataSource(PatientClient.Configure);
         Other = await Server.ConnectAsync(PatientClient.Configure);
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await Source.DisposeAsync();
         await Other.DisposeAsync();

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Orleans.Coord.Testing;
 
 /// <summary>
@@ -9,7 +11,8 @@ public sealed class ServerFactAttribute : FactAttribute
 {
     public const string Variable = "COORD_TEST_SERVER";
 
-    public ServerFactAttribute()
+    public ServerFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line)
     {
         if (string.IsNullOrEmpty(Environment.GetEnvironmentVariable(Variable)))
         {

@@ -20,7 +20,10 @@ internal static class JobTelemetry
 
     private static readonly Histogram<double> Duration = Telemetry.Meter.CreateHistogram<double>(
         "coord.job.run.duration", "s", "Duration of the runs of jobs", tags: null,
-        Histograms.Buckets([0.01, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 14_400]));
+        new InstrumentAdvice<double>
+        {
+            HistogramBucketBoundaries = [0.01, 0.1, 0.5, 1, 5, 15, 60, 300, 900, 3600, 14_400],
+        });
 
     private static readonly Instrument[] Gauges =
     [

@@ -56,11 +56,7 @@ internal sealed partial class Connection
     /// <summary>Looks whether the connection has ended, also after <see cref="Leave"/>. Does not wait.</summary>
     public void CheckOpen()
     {
-#if NET9_0_OR_GREATER
         if (_readGate.IsHeldByCurrentThread)
-#else
-        if (Monitor.IsEntered(_readGate))
-#endif
         {
             return;
         }

@@ -14,7 +14,11 @@ internal static class RecipeTelemetry
     private const string PathTag = "coord.path";
 
     private static readonly InstrumentAdvice<double> Buckets =
-        Histograms.Buckets([0.001, 0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600]);
+        new InstrumentAdvice<double>
+        {
+            HistogramBucketBoundaries =
+                [0.001, 0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600],
+        };
 
     private static readonly Histogram<double> Waits = Telemetry.Meter.CreateHistogram(
         "coord.recipe.wait.duration", "s", "Time from asking for a lock or place to the outcome", tags: null, Buckets);

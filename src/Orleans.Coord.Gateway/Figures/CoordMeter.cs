@@ -40,5 +40,6 @@ public static class CoordMeter
 
     // Without advice, OpenTelemetry's first bucket ends at five seconds.
     private static Histogram<double> Make(string what, string description) => _meter.CreateHistogram<double>(
-        $"orleans.coord.{what}.duration", "s", description, tags: null, Histograms.Buckets(LatencyHistogram.Bounds));
+        $"orleans.coord.{what}.duration", "s", description, tags: null,
+        new InstrumentAdvice<double> { HistogramBucketBoundaries = LatencyHistogram.Bounds });
 }

@@ -3,7 +3,6 @@ using System.Net;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
-using Orleans.Configuration;
 using Orleans.Coord.Grains.Clustering;
 
 namespace Orleans.Coord.Grains.Links;
@@ -40,12 +39,28 @@ internal sealed class SiloConnections
     /// <summary>Nothing listens at a silo's address any more. Raised on any thread.</summary>
     public event Action<IPEndPoint>? Gone;
 
-    /// <summary>Supervises all connections with other silos, whoever opened them.</summary>
-    public void Watch(SiloConnectionOptions options)
+    /// <summary>Supervises connections with other silos.</summary>
+    public void Watch(IConnectionBuilder builder) => builder.Use(next => async connection =>
     {
-        options.ConfigureSiloInboundConnection(Watch);
-        options.ConfigureSiloOutboundConnection(Watch);
-    }
+        using var ended = new CancellationTokenSource();
+        var transport = new HeardTransport(connection.Transport);
+        connection.Transport = transport;
+        // It fails only when the connection or the silo has ended.
+        SuperviseAsync(connection, transport, builder.ApplicationServices, ended.Token).Ignore();
+        try
+        {
+            await next(connection);
+        }
+        finally
+        {
+            await ended.CancelAsync();
+            // A check's own connection says nothing. If its end began more checks, the silos would never stop.
+            if (transport.Reads > 0 && Gone is not null)
+            {
+                CheckAsync(connection, builder.ApplicationServices).Ignore();
+            }
+        }
+    });
 
     /// <summary>
     /// The silos that may be at the other end of a connection. A silo dials from any port, and perhaps from another
@@ -143,28 +158,6 @@ internal sealed class SiloConnections
         await Task.Delay(_grace, ended);
         return isSilent();
     }
-
-    private void Watch(IConnectionBuilder builder) => builder.Use(next => async connection =>
-    {
-        using var ended = new CancellationTokenSource();
-        var transport = new HeardTransport(connection.Transport);
-        connection.Transport = transport;
-        // It fails only when the connection or the silo has ended.
-        SuperviseAsync(connection, transport, builder.ApplicationServices, ended.Token).Ignore();
-        try
-        {
-            await next(connection);
-        }
-        finally
-        {
-            await ended.CancelAsync();
-            // A check's own connection says nothing. If its end began more checks, the silos would never stop.
-            if (transport.Reads > 0 && Gone is not null)
-            {
-                CheckAsync(connection, builder.ApplicationServices).Ignore();
-            }
-        }
-    });
 
     private async Task CheckAsync(ConnectionContext closed, IServiceProvider services) =>
         await Task.WhenAll(PeersOf(closed, services).Select(silo => CheckAsync(silo.Endpoint)));

@@ -3,8 +3,9 @@ using System.Net.Security;
 using System.Security.Authentication;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Connections;
-using Orleans.Configuration;
+using Microsoft.Extensions.DependencyInjection;
 using Orleans.Connections.Security;
+using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.Server.Clustered;
@@ -24,15 +25,15 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     /// <summary>Protects the connections between silos.</summary>
-    public void ProtectSilos(SiloConnectionOptions connections)
+    public void ProtectSilos(IServiceCollection services)
     {
-        connections.ConfigureSiloInboundConnection(Accept);
-        connections.ConfigureSiloOutboundConnection(Dial);
+        OrleansConnections.Add(services, OrleansLink.FromSilos, Accept);
+        OrleansConnections.Add(services, OrleansLink.ToSilos, Dial);
     }
 
     /// <summary>Protects the port for Orleans clients.</summary>
-    public void ProtectGateway(SiloConnectionOptions connections) =>
-        connections.ConfigureGatewayInboundConnection(port => LimitHandshakes(port, AcceptClient));
+    public void ProtectGateway(IServiceCollection services) =>
+        OrleansConnections.Add(services, OrleansLink.FromClients, port => LimitHandshakes(port, AcceptClient));
 
     /// <summary>Protects the port for other silos.</summary>
     public void Accept(IConnectionBuilder port) => LimitHandshakes(port, AcceptSilo);

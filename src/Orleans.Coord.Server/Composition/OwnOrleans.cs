@@ -268,7 +268,8 @@ internal sealed partial class OwnOrleans : SiloOrleans
             }
             else
             {
-                _database.Configure(silo.Configure<SiloConnectionOptions>(ProtectPorts));
+                ProtectPorts(silo.Services);
+                _database.Configure(silo);
                 LivenessTable.Use(silo.Services, _ => _loggers);
             }
 
@@ -277,17 +278,17 @@ internal sealed partial class OwnOrleans : SiloOrleans
         return builder.Build();
     }
 
-    private void ProtectPorts(SiloConnectionOptions connections)
+    private void ProtectPorts(IServiceCollection services)
     {
         if (Description.Security.Tls is { } certificates)
         {
             var tls = new OrleansTls(certificates, Settings.ClusterId);
-            tls.ProtectSilos(connections);
-            tls.ProtectGateway(connections);
+            tls.ProtectSilos(services);
+            tls.ProtectGateway(services);
         }
         else if (Description.Security.Key is { } key)
         {
-            new OrleansTls(key.Certificates).ProtectSilos(connections);
+            new OrleansTls(key.Certificates).ProtectSilos(services);
         }
     }
 

@@ -48,8 +48,7 @@ internal sealed class Handshake(
         .Select(static id => new ReplicaId((byte)id))
         .Select(id => registry.Knows(id) && !registry.RefusedBy.Contains(id) ? options.LastIndex() : 0)];
 
-    // Not a Lock, because .NET 8 has none that can wait with a time-out.
-    private readonly object _registryLock = new();
+    private readonly Lock _registryLock = new();
 
     // The last member that took this one for a clone, and until when that counts.
     private volatile Suspicion? _suspicion;
@@ -336,7 +335,7 @@ internal sealed class Handshake(
     private void WithRegistry(Action use)
     {
         // If the disk hangs, each new attempt of a member would block another thread.
-        if (!Monitor.TryEnter(_registryLock, TimeSpan.FromSeconds(2)))
+        if (!_registryLock.TryEnter(TimeSpan.FromSeconds(2)))
         {
             throw new IOException("this member's disk does not answer, so it cannot record the link. Check the disk");
         }
@@ -347,7 +346,7 @@ internal sealed class Handshake(
         }
         finally
         {
-            Monitor.Exit(_registryLock);
+            _registryLock.Exit();
         }
     }
 

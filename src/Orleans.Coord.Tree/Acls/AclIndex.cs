@@ -86,8 +86,8 @@ internal readonly struct AclIndex
                 rights |= id.SequenceEqual(entry.Id) && scheme.SequenceEqual(entry.Scheme) ? entry.Permissions : 0;
             }
         }
-        else if (_byScheme.BySpan().TryGetValue(scheme, out var byId)
-            && byId.BySpan().TryGetValue(id, out Permissions own))
+        else if (_byScheme.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(scheme, out var byId)
+            && byId.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(id, out Permissions own))
         {
             rights |= own;
         }
@@ -116,7 +116,8 @@ internal readonly struct AclIndex
             return;
         }
 
-        if (!_byScheme.BySpan().TryGetValue(entry.Scheme, out Dictionary<byte[], Permissions>? byId))
+        if (!_byScheme.GetAlternateLookup<ReadOnlySpan<byte>>()
+            .TryGetValue(entry.Scheme, out Dictionary<byte[], Permissions>? byId))
         {
             _byScheme.Add(entry.Scheme.ToArray(), byId = new Dictionary<byte[], Permissions>(BytesComparer.Instance));
         }

@@ -75,8 +75,7 @@ internal sealed class WatchFiring
         if (_judged.Count > 0)
         {
             _judged.Clear();
-            // Tells the capacity, also before .NET 9.
-            if (_judged.EnsureCapacity(0) > ManyJudged)
+            if (_judged.Capacity > ManyJudged)
             {
                 _judged.TrimExcess();
             }

@@ -8,10 +8,8 @@ namespace Orleans.Coord.Tree;
 /// can choose bytes that collide. Dictionaries and sets list their items in an order that does not depend on hashes, so
 /// all members still do the same.
 /// </summary>
-internal sealed class BytesComparer : IEqualityComparer<byte[]>, IEqualityComparer<ulong>, IEqualityComparer<int>
-#if NET9_0_OR_GREATER
-    , IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
-#endif
+internal sealed class BytesComparer : IEqualityComparer<byte[]>, IEqualityComparer<ulong>, IEqualityComparer<int>,
+    IAlternateEqualityComparer<ReadOnlySpan<byte>, byte[]>
 {
     // If the length is odd, the string's hash lacks the last byte. That byte, times this odd number, is mixed in.
     private const int LastByte = 0x01000193;

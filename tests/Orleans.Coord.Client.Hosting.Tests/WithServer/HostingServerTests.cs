@@ -17,7 +17,7 @@ public sealed class HostingServerTests : IAsyncLifetime
 
     private static string Server => Environment.GetEnvironmentVariable(ServerFactAttribute.Variable) ?? "";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (Server.Length > 0)
         {
@@ -29,7 +29,7 @@ public sealed class HostingServerTests : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         File.Delete(_cacheFile);
         if (_client is not null)

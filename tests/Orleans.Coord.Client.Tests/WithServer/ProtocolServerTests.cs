@@ -13,7 +13,7 @@ public sealed class ProtocolServerTests : IAsyncLifetime
 
     private static string Server => Environment.GetEnvironmentVariable(ServerFactAttribute.Variable) ?? "";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (Server.Length > 0)
         {
@@ -22,7 +22,7 @@ public sealed class ProtocolServerTests : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_client is not null)
         {

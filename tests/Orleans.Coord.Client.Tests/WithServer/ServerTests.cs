@@ -10,7 +10,7 @@ public sealed class ServerTests : IAsyncLifetime
 
     private static string Server => Environment.GetEnvironmentVariable(ServerFactAttribute.Variable) ?? "";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (Server.Length > 0)
         {
@@ -19,7 +19,7 @@ public sealed class ServerTests : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_client is not null)
         {

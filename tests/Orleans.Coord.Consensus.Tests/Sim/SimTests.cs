@@ -1,5 +1,3 @@
-using Xunit.Abstractions;
-
 namespace Orleans.Coord.Consensus.Tests.Sim;
 
 /// <summary>Many seeds through <see cref="SimCluster"/>: the figure 3 properties under every fault at once.</summary>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 
 namespace Orleans.Coord.Recipes.Tests.WithServer;
 
@@ -65,7 +66,8 @@ public sealed class KazooTests : RecipeTest
     [AttributeUsage(AttributeTargets.Method)]
     private sealed class KazooFactAttribute : ServerFactAttribute
     {
-        public KazooFactAttribute()
+        public KazooFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+            : base(file, line)
         {
             if (!Directory.Exists("/usr/lib/python3/dist-packages/kazoo"))
             {

@@ -22,7 +22,7 @@ public abstract class RecipeTest : IAsyncLifetime
 
     private protected static string Server => Environment.GetEnvironmentVariable(ServerFactAttribute.Variable) ?? "";
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         if (Server.Length > 0)
         {
@@ -31,7 +31,7 @@ public abstract class RecipeTest : IAsyncLifetime
         }
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         if (_client is null)
         {

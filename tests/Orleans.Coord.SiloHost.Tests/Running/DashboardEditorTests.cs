@@ -138,8 +138,8 @@ public sealed class DashboardEditorTests(DashboardEditorTests.OneSilo fixture)
     {
         internal TestEnsemble Silo { get; } = new(1, ("Dashboard", "true"));
 
-        public async Task InitializeAsync() => await Silo.StartAndServeAsync();
+        public async ValueTask InitializeAsync() => await Silo.StartAndServeAsync();
 
-        public async Task DisposeAsync() => await Silo.DisposeAsync();
+        public async ValueTask DisposeAsync() => await Silo.DisposeAsync();
     }
 }

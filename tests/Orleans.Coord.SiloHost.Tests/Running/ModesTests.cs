@@ -24,9 +24,9 @@ public sealed class ModesTests : IAsyncLifetime
 
     private string Data => Path.Combine(_folder, "data");
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await StopAllAsync();
         Directory.Delete(_folder, recursive: true);

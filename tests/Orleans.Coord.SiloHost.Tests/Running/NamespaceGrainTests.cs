@@ -22,7 +22,7 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
 
     private IGrainFactory Grains => _orleans!.Services.GetRequiredService<IGrainFactory>();
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         string key = Tcp.EnsembleKey.NewText();
         string[] members = [.. FreePorts.Find(3).Select(static port => $"127.0.0.1:{port}")];
@@ -51,7 +51,7 @@ public sealed class NamespaceGrainTests : IAsyncLifetime
         await _orleans.StartAsync();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await (_orleans?.StopAsync() ?? Task.CompletedTask);
         _orleans?.Dispose();

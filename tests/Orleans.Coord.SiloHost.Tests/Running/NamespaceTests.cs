@@ -20,7 +20,7 @@ public sealed class NamespaceTests : IAsyncLifetime
     private readonly int _memberPort = FreePorts.Find();
     private SiloComposition _running = null!;
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         var settings = new CoordSettings
         {
@@ -31,7 +31,7 @@ public sealed class NamespaceTests : IAsyncLifetime
         await _running.ServeAsync(CancellationToken.None).Soon();
     }
 
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         await StopAsync();
         Directory.Delete(_folder, recursive: true);

@@ -99,19 +99,18 @@ internal static class Round
 /// <summary>The rounds of a poller that serves several replicas. Only one of its threads may wait for a disk.</summary>
 internal sealed class SharedRounds : IRoundObserver
 {
-    // A monitor, because .NET 8 has no Lock.
-    private readonly object _blocking = new();
+    private readonly Lock _blocking = new();
 
-    private Predicate<ReplicaPump> TryBlock => field ??= _ => Monitor.TryEnter(_blocking);
+    private Predicate<ReplicaPump> TryBlock => field ??= _ => _blocking.TryEnter();
 
     public void BeginRound() => Round.Begin();
 
     public void EndRound(bool isFull)
     {
         Round.End(isFull, TryBlock);
-        if (Monitor.IsEntered(_blocking))
+        if (_blocking.IsHeldByCurrentThread)
         {
-            Monitor.Exit(_blocking);
+            _blocking.Exit();
         }
     }
 }

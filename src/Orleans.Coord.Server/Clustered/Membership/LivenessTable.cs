@@ -85,12 +85,12 @@ internal sealed partial class LivenessTable(
     public async Task DeclareEndedAsync(CancellationToken cancelled)
     {
         await InitializeMembershipTable(tryInitTableVersion: true).WaitAsync(cancelled);
-        while (await stored.ReadAll().WaitAsync(cancelled) is var silos
+        while (await stored.ReadAllAsync(cancelled) is var silos
             && silos.Members.FirstOrDefault(row => HasEndedHere(row.Item1)) is var (silo, etag))
         {
             // If another silo has changed the table in the meantime, the next round reads what it wrote.
             silo.Status = SiloStatus.Dead;
-            await stored.UpdateRow(silo, etag, silos.Version.Next()).WaitAsync(cancelled);
+            await stored.UpdateRowAsync(silo, etag, silos.Version.Next(), cancelled);
         }
     }
 
@@ -101,7 +101,7 @@ internal sealed partial class LivenessTable(
             await (Group?.UntilServed() ?? Task.CompletedTask);
             try
             {
-                await stored.InitializeMembershipTable(tryInitTableVersion).WaitAsync(Group?.Stopping ?? default);
+                await stored.InitializeMembershipTableAsync(tryInitTableVersion, Group?.Stopping ?? default);
                 return;
             }
             catch (Exception e) when (Group is { Stopping.IsCancellationRequested: false }
@@ -116,7 +116,7 @@ internal sealed partial class LivenessTable(
     public async Task<MembershipTableData> ReadAll()
     {
         (bool hadRow, MembershipTableData before) = (_hasRow, _last);
-        MembershipTableData table = _last = await CallAsync(stored.ReadAll, before);
+        MembershipTableData table = _last = await CallAsync(() => stored.ReadAllAsync(), before);
         if (hadRow && table != before && table.TryGet(Self) is null)
         {
             Lost?.Invoke("The table of silos has lost its row.");
@@ -133,7 +133,7 @@ internal sealed partial class LivenessTable(
     // A silo inserts only its own row.
     public async Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion)
     {
-        bool isInserted = await stored.InsertRow(entry, tableVersion);
+        bool isInserted = await stored.InsertRowAsync(entry, tableVersion);
         _hasRow |= isInserted;
         return isInserted;
     }
@@ -142,22 +142,23 @@ internal sealed partial class LivenessTable(
     // address has ended for sure. Orleans repeats a failed update for minutes, so a silo that leaves pretends success.
     public async Task<bool> UpdateRow(MembershipEntry entry, string etag, TableVersion tableVersion) =>
         (entry.SiloAddress.Endpoint.Equals(Self.Endpoint) || MayVote(entry.SiloAddress)) && await CallAsync(
-            () => stored.UpdateRow(entry, etag, tableVersion),
+            () => stored.UpdateRowAsync(entry, etag, tableVersion),
             instead: entry.Status.IsTerminating() && entry.SiloAddress.Equals(Self));
 
     public Task UpdateIAmAlive(MembershipEntry entry) => CallAsync(
         async () =>
         {
-            await stored.UpdateIAmAlive(entry);
+            await stored.UpdateIAmAliveAsync(entry);
             return true;
         },
         instead: true);
 
-    public Task<MembershipTableData> ReadRow(SiloAddress key) => stored.ReadRow(key);
+    public Task<MembershipTableData> ReadRow(SiloAddress key) => stored.ReadRowAsync(key);
 
-    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) => stored.CleanupDefunctSiloEntries(beforeDate);
+    public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) =>
+        stored.CleanupDefunctSiloEntriesAsync(beforeDate);
 
-    public Task DeleteMembershipTableEntries(string clusterId) => stored.DeleteMembershipTableEntries(clusterId);
+    public Task DeleteMembershipTableEntries(string clusterId) => stored.DeleteMembershipTableEntriesAsync(clusterId);
 
     // A free port alone proves nothing. Some machines can bind any address, and each has its own loopback.
     private bool HasEndedHere(MembershipEntry silo)

@@ -5,6 +5,8 @@ using Microsoft.Extensions.Options;
 using Orleans.Configuration;
 using Orleans.Coord.Client;
 using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Clustering;
+using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server.Sessions;
 using Orleans.Messaging;
@@ -43,7 +45,8 @@ internal sealed partial class RootGroupClustering(
     public void ProtectPorts(ISiloBuilder silo)
     {
         var tls = new OrleansTls(ports.Certificates);
-        silo.Configure<SiloConnectionOptions>(tls.ProtectSilos).Configure<SiloConnectionOptions>(tls.ProtectGateway);
+        tls.ProtectSilos(silo.Services);
+        tls.ProtectGateway(silo.Services);
     }
 
     /// <summary>Gives a silo its membership and its lifelines. Call <see cref="ProtectPorts"/> first.</summary>
@@ -97,8 +100,8 @@ internal sealed partial class RootGroupClustering(
     public void AddKey(IClientBuilder client)
     {
         client.Services.AddSingleton(Access);
-        client.Configure<ClientConnectionOptions>(
-            options => options.ConfigureConnection(new OrleansTls(ports.Certificates).Dial));
+        OrleansClientConnections.Add(
+            client.Services, connection => new OrleansTls(ports.Certificates).Dial(connection));
     }
 
     private static CancellationToken StoppingOf(IServiceProvider provider) =>
@@ -120,8 +123,7 @@ internal sealed partial class RootGroupClustering(
     private void AddLifelines(ISiloBuilder silo)
     {
         OwnSessions sessions = _sessions = new();
-        silo.Configure<SiloConnectionOptions>(
-            static options => options.ConfigureSiloInboundConnection(LifelineWatcher.Accept));
+        OrleansConnections.Add(silo.Services, OrleansLink.FromSilos, LifelineWatcher.Accept);
         silo.Services.AddSingleton<ISessionOwner>(sessions);
         silo.Services.AddSingleton(provider =>
         {

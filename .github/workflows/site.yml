@@ -25,7 +25,7 @@ jobs:
         with:
           global-json-file: global.json
       # Builds the site, and fails on a dead link.
-      - run: python3 tests/interop/docs_site.py
+      - run: tests/interop/run site
       - uses: actions/configure-pages@v6
       - uses: actions/upload-pages-artifact@v5
         with:

@@ -12,7 +12,7 @@ from pathlib import Path
 from comparison import servers
 from comparison.others import Postgres
 
-TABLES = servers.REPOSITORY / "tests/interop/orleans_storage.sql"
+TABLES = servers.REPOSITORY / "tests/lab/orleans_storage.sql"
 SILOS = 3
 
 

@@ -68,7 +68,8 @@ public sealed partial class DocsTests
         HashSet<string> tests =
         [
             .. Repository.Sources().Select(file => Path.GetFileName(file).Split('.')[0]),
-            .. Directory.EnumerateFiles(Path.Combine(Repository.Root, "tests", "interop"))
+            .. Directory.EnumerateFiles(
+                    Path.Combine(Repository.Root, "tests", "interop"), "*.py", SearchOption.AllDirectories)
                 .Select(file => Path.GetFileName(file).Split('.')[0]),
         ];
         string[] evidence =

@@ -70,7 +70,7 @@ public sealed partial class LimitsPageTests
         All budgets are parts of `MemoryBytes`. With the default settings they add up to less, from a container of
         512 MiB on. If yours do not, the silo warns at the start, with the sum (event 500). The rest is for the program
         and for garbage. A silo needs the whole sum only if all budgets are full at the same moment.
-        `tests/interop/memory.py` tries that with the heap of a 512 MiB container.
+        `tests/interop/hostile/memory.py` tries that with the heap of a 512 MiB container.
 
         Not in the sum: about 200 KiB for each connection with TLS, the identities of a connection
         (`MaxIdentitiesBytes`), operators' lists (`MaxReportBytes`), children that unfinished lists keep

@@ -1,0 +1,74 @@
+// A silo with singletons and a worker of a partitioner. mixed_work.py compiles it with two releases.
+using System.Diagnostics;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Orleans.Coord.Client;
+using Orleans.Coord.Clustering;
+using Orleans.Coord.Recipes;
+
+HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+int count = int.Parse(args[4]);
+builder.UseOrleans(silo =>
+{
+    silo.UseCoordCluster(cluster =>
+    {
+        (cluster.Members, cluster.KeyFile) = (args[0], args[1]);
+        (cluster.Address, cluster.DataDirectory) = (args[2], args[3]);
+    });
+    for (int key = 0; key < count; key++)
+    {
+        silo.AddCoordSingleton<Counter>($"{key}");
+    }
+});
+using IHost host = builder.Build();
+await host.StartAsync();
+Console.WriteLine("the silo runs");
+CoordDataSource source = host.Services.GetRequiredService<CoordDataSource>();
+CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
+while (!stopping.IsCancellationRequested)
+{
+    try
+    {
+        await new CoordPartitioner(source, "/work", count).RunAsync(
+            $"worker-{Environment.ProcessId}",
+            (partition, hold, lost) => Work.HoldAsync($"partition-{partition}", hold, 0, lost), stopping);
+    }
+    catch (Exception e) when (e is OperationCanceledException or CoordTimeoutException)
+    {
+        // The host stops, or a busy machine has no leader yet.
+        Console.WriteLine(e.Message);
+    }
+}
+
+await host.WaitForShutdownAsync();
+
+internal static class Work
+{
+    public static async Task HoldAsync(string name, CoordHandle hold, long terms, CancellationToken lost)
+    {
+        Console.WriteLine($"begin {name} {hold.FencingToken} {Stopwatch.GetTimestamp()} {terms}");
+        await Task.Delay(Timeout.Infinite, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Console.WriteLine($"end {name} {hold.FencingToken} {Stopwatch.GetTimestamp()} {terms}");
+    }
+}
+
+// The step of the changelog: the newer program names the class as Orleans has named it before.
+#if !PREVIOUS
+[GrainType("counter")]
+#endif
+public sealed class Counter : SingletonGrain<Terms>
+{
+    protected override async Task RunAsync(CoordHandle hold, CancellationToken lost)
+    {
+        State.Count++;
+        await WriteStateAsync(lost);
+        await Work.HoldAsync($"singleton-{this.GetPrimaryKeyString()}", hold, State.Count, lost);
+    }
+}
+
+[GenerateSerializer]
+public sealed class Terms
+{
+    [Id(0)]
+    public long Count { get; set; }
+}

@@ -1,0 +1,1 @@
+"""What the suite `conformance` is made of. tests/interop/README.md describes the language of its cases."""

@@ -1,0 +1,1 @@
+"""Loads, faults and checks that several suites share."""

@@ -1,6 +1,6 @@
 // A silo of an application that has its own clustering, in Redis, and keeps the log in its grain storage. With
 // members=LIST it keeps the log on the silos' disks instead. It uses znode grains, a singleton, a job and a lock, and
-// prints each thing that was acknowledged. tests/Orleans.Coord.Chaos and tests/interop/stores.py start it, disturb it,
+// prints each thing that was acknowledged. tests/Orleans.Coord.Chaos and stores.py start it, disturb it,
 // and check what it prints. With store=call it has AddCoordPostgres, and needs no Redis.
 using System.Diagnostics;
 using System.Net;

@@ -1,4 +1,4 @@
-// Holds locks until it is killed; tests/interop/holders.py and benchmarks/holders run it. See Contender for its lines.
+// Holds locks until it is killed; holders.py and benchmarks/holders run it. See Contender for its lines.
 using System.Globalization;
 using Orleans.Coord.Client;
 using Orleans.Coord.Holder;

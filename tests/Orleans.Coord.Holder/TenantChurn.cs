@@ -9,7 +9,7 @@ using Orleans.Coord.Recipes;
 namespace Orleans.Coord.Holder;
 
 /// <summary>
-/// A silo for tests/interop/tenant_churn.py. It answers each line with its threads and the bytes of its heap. After
+/// A silo for tenant_churn.py. It answers each line with its threads and the bytes of its heap. After
 /// <c>churn OWN OTHER FROM TO</c> it first makes, uses and deletes tenants.
 /// </summary>
 internal static class TenantChurn

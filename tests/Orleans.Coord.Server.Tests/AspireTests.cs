@@ -11,7 +11,7 @@ namespace Orleans.Coord.Server.Tests;
 
 /// <summary>
 /// The resource in an app host's model, and the client that is told of it. That whole app hosts run is shown by
-/// <c>tests/interop/applications.py</c>.
+/// <c>tests/interop/packages/applications.py</c>.
 /// </summary>
 public sealed class AspireTests
 {

@@ -1,4 +1,4 @@
-// A replica with the one call, a job and a lock. interop/windows.py and interop/versions.py run it.
+// A replica with the one call, a job and a lock. The suites windows.py and applications.py run it.
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Client;

@@ -8,13 +8,12 @@ import signal
 import subprocess
 import tempfile
 import unittest
+import xml.etree.ElementTree as xml
 from pathlib import Path
 
 from lab import servers, tools
 
 WINE = Path("/usr/lib/wine/wine64")
-RUNNER = servers.program_of("tests/Wine.Runner")
-UTILITY = "xunit.runner.utility.netcoreapp10.dll"
 # The copy beside the tests is machine code for Linux.
 PORTABLE_PROGRAM = servers.REPOSITORY / "silo-host/obj/Release/net11.0/Orleans.Coord.SiloHost.dll"
 # Wine's errors for elliptic-curve keys. A test that meets one cannot run there.
@@ -28,6 +27,12 @@ FIRST_PATIENCE = "00:00:30"
 def path_of(file):
     """What Windows calls a file of this machine."""
     return "Z:" + str(file).replace("/", "\\")
+
+
+def _failure_of(test):
+    """The exception of a test in xunit's report; None if the test has passed."""
+    failure = test.find("failure")
+    return None if failure is None else f"{failure.get('exception-type')}: {failure.findtext('message')}"
 
 
 def _failed(cases):
@@ -80,25 +85,19 @@ class Wine:
     def unit_tests(self, project, *filters, seconds=1800):
         """Runs a built project's tests with xunit's filters, and counts those that pass and those that need a key."""
         tests = servers.program_of(f"tests/{project}")
-        # The runner must lie beside the tests, and the tests look for the repository above their folder.
+        # The tests look for the repository above their folder.
         copy = tests.parents[2] / "wine" / tests.parent.name
         shutil.rmtree(copy, ignore_errors=True)
         shutil.copytree(tests.parent, copy, copy_function=os.link)
-        servers.build(RUNNER)
-        shutil.copy(RUNNER, copy)
-        shutil.copy(RUNNER.with_name(UTILITY), copy)
         if (program := copy / PORTABLE_PROGRAM.name).exists():
             program.unlink()
             shutil.copy(PORTABLE_PROGRAM, program)
-        needs = json.loads(tests.with_suffix(".deps.json").read_text())
-        [own] = [listed for target in needs["targets"].values() for name, listed in target.items()
-                 if name.startswith(f"{project}/")]
-        own["runtime"][UTILITY] = {}
-        (copy / f"{RUNNER.stem}.deps.json").write_text(json.dumps(needs))
-        settings = json.loads(tests.with_suffix(".runtimeconfig.json").read_text())
+        configuration = (copy / tests.name).with_suffix(".runtimeconfig.json")
+        settings = json.loads(configuration.read_text())
         # xunit needs this switch under Wine.
         settings["runtimeOptions"]["configProperties"]["Switch.System.Reflection.ForceEmitInvoke"] = True
-        (copy / f"{RUNNER.stem}.runtimeconfig.json").write_text(json.dumps(settings))
+        configuration.unlink()
+        configuration.write_text(json.dumps(settings))
 
         cases = self._results(copy / tests.name, filters, seconds, COORD_PATIENCE=FIRST_PATIENCE)
         assert cases, f"no test of {project} has run"
@@ -113,13 +112,14 @@ class Wine:
         return len(cases) - keyed, keyed
 
     def _results(self, tests, filters, seconds, **environment):
-        results = tests.with_name("results.jsonl")
-        results.write_text("")
-        said = self.run(*self.dotnet, RUNNER.name, tests.name, results.name, *filters, folder=tests.parent,
+        results = tests.with_name("results.xml")
+        results.unlink(missing_ok=True)
+        said = self.run(*self.dotnet, tests.name, *filters, "-result-xml", results.name, folder=tests.parent,
                         check=False, seconds=seconds, **environment)
-        lines = results.read_text().splitlines()
-        assert lines[-1:] == ["end"], f"{tests.stem} has not ended, after {len(lines)} tests:\n{said[:1000]}"
-        return {case["name"]: case for case in map(json.loads, lines[:-1])}
+        assert results.exists(), f"{tests.stem} has not ended:\n{said[-3000:]}"
+        return {test.get("name"): {"name": test.get("name"), "method": f"{test.get('type')}.{test.get('method')}",
+                                   "failure": _failure_of(test)}
+                for test in xml.parse(results).iter("test") if test.get("result") in ("Pass", "Fail")}
 
     def _start(self):
         # Otherwise Wine's own services would start with a test's program, and keep its output open.

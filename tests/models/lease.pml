@@ -1,5 +1,5 @@
 /*
- * A holder's session: lease, ping, disconnect grace and the SDK's clock. tests/interop/lease_model.py checks it.
+ * A holder's session: lease, ping, disconnect grace and the SDK's clock. tests/interop/faults/lease_model.py checks it.
  *
  * The promise: when the session's end is committed, and so the next holder can have the lock, the holder no longer
  * relies on it. Raft is taken for granted: an entry is committed at any time after its proposal, or lost with its

@@ -1,5 +1,5 @@
 /*
- * The quick hand-over: lifelines, witnesses and the answer of the accused. tests/interop/lease_model.py checks it.
+ * The quick hand-over: lifelines, witnesses and the answer of the accused. lease_model.py checks it.
  *
  * The promise: the witnesses never end the sessions of a silo that lives, although one witness's firewall closes its
  * lifelines, or a proxy closes all of them, or all of them close and the silo still reaches the group. The log is taken

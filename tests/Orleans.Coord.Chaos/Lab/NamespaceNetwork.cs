@@ -6,7 +6,7 @@ namespace Orleans.Coord.Chaos.Lab;
 /// A host for each member, in a network namespace of its own, on one bridge where this program sits too. Cuts are
 /// routes that swallow packets, and touch only the links between members.
 /// </summary>
-/// <remarks>Needs network and mount namespaces of our own: <c>tests/interop/chaos.py</c> starts us in them.</remarks>
+/// <remarks>Needs network and mount namespaces of our own: <c>chaos.py</c> starts us in them.</remarks>
 internal sealed class NamespaceNetwork : Network
 {
     /// <summary>The port of the default tree's links.</summary>

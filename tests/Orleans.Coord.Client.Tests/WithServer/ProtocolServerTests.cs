@@ -4,7 +4,7 @@ namespace Orleans.Coord.Client.Tests.WithServer;
 
 /// <summary>
 /// The rarer parts of the protocol against a real server, which knows the SASL user <c>dotnet</c> as
-/// <c>tests/interop/dotnet_client.py</c> starts it.
+/// <c>tests/interop/clients/dotnet_client.py</c> starts it.
 /// </summary>
 public sealed class ProtocolServerTests : IAsyncLifetime
 {

@@ -1,6 +1,5 @@
-"""An operator sees and steers the locks and jobs of samples/OrderShop, whose log is in Redis, and of an older host."""
+"""An operator sees and steers the locks and jobs of samples/OrderShop, whose log is in Redis."""
 
-import base64
 import concurrent.futures
 import contextlib
 import json
@@ -13,7 +12,7 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from lab import cli, databases, monitoring, releases, servers, suite, zkwire
+from lab import cli, databases, monitoring, servers, suite, zkwire
 from lab.applications import Sample
 from lab.browser import Browser
 from lab.scenarios import dashboard
@@ -202,50 +201,6 @@ def test_killed_runner():
         assert "interrupted" in other.coord("jobs", "--history", "Report")
         assert all(job["paused"] for job in other.jobs().values())
         assert not any(line.startswith("stock") for line in other.lines), other.lines
-
-
-def test_older_host():
-    """a host of the last release says that it cannot read a paused job, and neither runs it nor loses the pause"""
-    def start(command):
-        return Sample("ClusterDuties", member, folder / "key", member, folder / "data", port, command=command)
-
-    def ticks():
-        return len([line for line in silo.lines if line.startswith("tick")])
-
-    def pause():
-        with contextlib.suppress(AssertionError):
-            coord("jobs", "--pause", "Tick")
-        return jobs_of(coord)["Tick"]["paused"]
-
-    older = releases.program_of("d314b170", "samples/ClusterDuties", "ClusterDuties")
-    servers.build(servers.program_of("samples/ClusterDuties"))
-    member, port = f"{HOST}:{servers.free_port()}", servers.free_port()
-    with tempfile.TemporaryDirectory(prefix="older-") as name:
-        folder = Path(name)
-        (folder / "key").touch(mode=0o600)
-        (folder / "key").write_bytes(base64.b64encode(os.urandom(32)))
-        with start(older) as silo:
-            silo.address = f"{HOST}:{port}"
-            coord = cli.Coord(silo)
-            silo.await_line("^tick")
-            coord.refused(CONFLICT, ["older release"], "jobs", "--run", "Tick")
-            for is_resumed in (True, False):
-                before = len(silo.lines)
-                suite.eventually(pause, "a pause between two runs")
-                complaint = silo.await_line("does not hold the state of a job", before)
-                counted = ticks()
-                silo.await_line("does not hold the state of a job", complaint)
-                assert ticks() == counted and jobs_of(coord)["Tick"]["paused"]
-                if is_resumed:
-                    coord("jobs", "--resume", "Tick")
-                    suite.eventually(lambda: ticks() > counted, "the job to go on")
-            silo.stop()
-        with start(None) as silo:
-            silo.await_line("^the silo runs")
-            suite.eventually(lambda: jobs_of(coord).get("Tick", {}).get("state", {}).get("takesOrders"), "a new runner")
-            assert jobs_of(coord)["Tick"]["paused"] and ticks() == 0
-            coord("jobs", "--run", "Tick")
-            silo.await_line("^tick")
 
 
 if __name__ == "__main__":

@@ -88,7 +88,7 @@ def unit_tests(windows, project, option, patterns):
 def unit_tests_of(project):
     def test(windows):
         lines = (servers.REPOSITORY / "tests/not-under-wine.txt").read_text().splitlines()
-        return unit_tests(windows, project, "-nomethod", [line for line in lines if line.startswith("*")])
+        return unit_tests(windows, project, "-method-", [line for line in lines if line.startswith("*")])
     test.__doc__ = f"the unit tests of {project}"
     return test
 

@@ -24,6 +24,12 @@ internal enum ReserveLevel : byte
 
     /// <summary>Clearing a state. It passes a full tree, and has the room of a delete on a low disk.</summary>
     Clearing,
+
+    /// <summary>
+    /// Less than an ordinary write: the keys of jobs and singletons, which grow with the application. They are refused
+    /// before the tree is full, so that locks still have room.
+    /// </summary>
+    Keys,
 }
 
 /// <summary>
@@ -63,7 +69,7 @@ internal static class ReserveRequest
 
         frame = frame[ClaimBytes..];
         uint claimed = BinaryPrimitives.ReadUInt32BigEndian(frame);
-        level = claimed <= (uint)ReserveLevel.Clearing ? (ReserveLevel)claimed : ReserveLevel.None;
+        level = claimed <= (uint)ReserveLevel.Keys ? (ReserveLevel)claimed : ReserveLevel.None;
         return ClaimBytes;
     }
 }

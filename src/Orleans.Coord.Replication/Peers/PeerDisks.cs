@@ -91,6 +91,9 @@ internal sealed class PeerDisks(
     /// <summary>Whether the tree is so large that only writes that free space are accepted.</summary>
     public bool IsTreeFull => tree.Machine.MemoryBytes > MaxTreeBytes;
 
+    /// <summary>Whether only the last eighth of the tree is free, which keys of work leave to locks.</summary>
+    public bool IsTreeFullForKeys => tree.Machine.MemoryBytes > MaxTreeBytes / 8 * 7;
+
     /// <summary>Whether no majority has room on its disks and in memory, so that all members refuse writes.</summary>
     public bool IsGroupFull => _group >= DiskState.Low || tree.Machine.MemoryBytes > _groupTreeBytes;
 

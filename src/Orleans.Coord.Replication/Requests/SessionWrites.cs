@@ -144,7 +144,8 @@ internal sealed class SessionWrites(
     {
         ReadOnlySpan<byte> body = request.Body.Span;
         // Any client may set a quota, so none may stop what the silos write to keep their cluster running.
-        bool isOfCluster = request.Reserve != ReserveLevel.None && session.Identities.Schemes.Contains("ensemble");
+        bool isOfCluster = request.Reserve is not (ReserveLevel.None or ReserveLevel.Keys)
+            && session.Identities.Schemes.Contains("ensemble");
         CommandOptions flags =
             (options.ExtendedTypes ? CommandOptions.ExtendedTypesAllowed : CommandOptions.None)
             | (options.EnforceQuota && !isOfCluster ? CommandOptions.EnforceQuota : CommandOptions.None);
@@ -188,7 +189,8 @@ internal sealed class SessionWrites(
     /// </summary>
     public bool TryRefuse(ClientSession session, ref PendingRequest request, ReadOnlySpan<byte> body)
     {
-        bool isFull = disks.Reach(DiskState.Low) || disks.IsTreeFull;
+        bool isFull = disks.Reach(DiskState.Low) || disks.IsTreeFull
+            || (request.Reserve == ReserveLevel.Keys && disks.IsTreeFullForKeys);
         if (AreStopped || (isFull && !MayPassFull(session, request.Op, body) && !MayUseReserve(session, request)))
         {
             counters.RefusedWrites += isFull ? 1 : 0;
@@ -247,7 +249,7 @@ internal sealed class SessionWrites(
     // A cluster that keeps its membership in this tree must not be locked out by those who fill it.
     private bool MayUseReserve(ClientSession session, in PendingRequest request)
     {
-        if (request.Reserve == ReserveLevel.None)
+        if (request.Reserve is ReserveLevel.None or ReserveLevel.Keys)
         {
             return false;
         }

@@ -20,6 +20,12 @@ public abstract class CoordJobRun
     /// </summary>
     public abstract DateTimeOffset ScheduledFor { get; }
 
+    /// <summary>
+    /// Identifies the occurrence among those of this job or key. It is equal for all attempts, and differs for any
+    /// other occurrence, also for one that was asked for at the same time. Compare it only for equality.
+    /// </summary>
+    public virtual string OccurrenceId => JobRecord.IdOf(ScheduledFor, request: null);
+
     /// <summary>Which run of this occurrence it is, from 1.</summary>
     public abstract int Attempt { get; }
 
@@ -28,6 +34,12 @@ public abstract class CoordJobRun
 
     /// <summary>Higher for each later run of the job or key. Other stores can use it to refuse a late write.</summary>
     public abstract long FencingToken { get; }
+
+    /// <summary>The lock that keeps other hosts out; null in a run that a test has replaced.</summary>
+    internal virtual HeldZnode? Held => null;
+
+    /// <summary>The job's znode, as the client of <see cref="Held"/> sees it. All keys of a job share it.</summary>
+    internal string JobPath => $"{JobState.Parent}/{Name}";
 
     /// <summary>
     /// Starts a transaction that happens only while this run has the job. Its first two operations are that check.

@@ -40,7 +40,8 @@ internal static class JobPlan
     }
 
     /// <summary>The state with which a runner claims the run that is due.</summary>
-    public static JobState Claim(this JobSchedule job, JobState state, string runner, string host, DateTimeOffset now)
+    public static JobState Claim(
+        this JobSchedule job, JobState state, long zxid, string runner, string host, DateTimeOffset now)
     {
         var run = new JobRecord(default, Attempt: 1, Failures: 0, runner, now, JobOutcomes.Running)
         {
@@ -55,6 +56,7 @@ internal static class JobPlan
                 Attempt = open.Attempt + 1,
                 Failures = open.Failures,
                 RequestedBy = state.Requested?.By ?? open.RequestedBy,
+                Request = open.Request,
             });
         }
 
@@ -64,7 +66,8 @@ internal static class JobPlan
         }
 
         JobOrder order = state.Requested!;
-        return (state with { Requested = null }).Begin(run with { ScheduledFor = order.At, RequestedBy = order.By });
+        return (state with { Requested = null })
+            .Begin(run with { ScheduledFor = order.At, RequestedBy = order.By, Request = zxid });
     }
 
     /// <summary>The record of a run that has returned or thrown, while its runner still wanted it.</summary>

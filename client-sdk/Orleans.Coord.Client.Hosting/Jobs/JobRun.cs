@@ -29,6 +29,8 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
 
     public override DateTimeOffset ScheduledFor => _claim.ScheduledFor;
 
+    public override string OccurrenceId => JobRecord.IdOf(_claim.ScheduledFor, _claim.Request);
+
     public override int Attempt => _claim.Attempt;
 
     public override string? RequestedBy => _claim.RequestedBy;
@@ -38,9 +40,9 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
     /// <summary>The zxid that created the znode with the claim.</summary>
     public long Czxid => written.Stat.Czxid;
 
-    protected HostedJob Job => job;
+    internal override HeldZnode Held => hold;
 
-    protected HeldZnode Hold => hold;
+    protected HostedJob Job => job;
 
     protected string Path => written.Path;
 

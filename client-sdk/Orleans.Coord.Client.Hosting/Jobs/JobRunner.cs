@@ -164,7 +164,7 @@ internal sealed class JobRunner(HostedJob job, JobSchedule schedule)
     {
         // A claim that was sent cannot be called back, so the stop waits for its answer.
         lost.ThrowIfCancellationRequested();
-        JobState claim = schedule.Claim(state, Runner, job.Host.Id, _clock.GetUtcNow());
+        JobState claim = schedule.Claim(state, read.Mzxid, Runner, job.Host.Id, _clock.GetUtcNow());
         CoordTransaction claiming =
             JobRun.Write(leadership.CreateGuardedTransaction(), job.Path, claim, read).Set(job.RunnersPath, default);
 
@@ -184,7 +184,7 @@ internal sealed class JobRunner(HostedJob job, JobSchedule schedule)
         : JobRun(job, leadership, claim, written)
     {
         public override CoordTransaction CreateGuardedTransaction() =>
-            Hold.CreateGuardedTransaction().Check(Job.RunnersPath, guard);
+            Held.CreateGuardedTransaction().Check(Job.RunnersPath, guard);
 
         protected override CoordTransaction Completing(CoordTransaction transaction) =>
             transaction.Set(Job.RunnersPath, default, guard);

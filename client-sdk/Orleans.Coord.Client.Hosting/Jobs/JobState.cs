@@ -232,6 +232,12 @@ internal sealed record JobRecord(
     /// <summary>Who asked for it; null if the schedule did.</summary>
     public string? RequestedBy { get; init; }
 
+    /// <summary>
+    /// For a run that was asked for, the zxid of the state that its first attempt has claimed. Two requests can have
+    /// the same time, and this tells them apart.
+    /// </summary>
+    public long? Request { get; init; }
+
     /// <summary>The <see cref="JobHost.Id"/> of its host.</summary>
     public string? Host { get; init; }
 
@@ -248,10 +254,14 @@ internal sealed record JobRecord(
     [JsonIgnore]
     public bool HasFailed => Outcome is JobOutcomes.Failed or JobOutcomes.Abandoned;
 
+    /// <inheritdoc cref="CoordJobRun.OccurrenceId"/>
+    public static string IdOf(DateTimeOffset scheduledFor, long? request) =>
+        request is null ? $"{scheduledFor.UtcDateTime:O}" : $"{scheduledFor.UtcDateTime:O}/{request:x}";
+
     public bool HasErrorOn(string host) => Error is not null && Host == host;
 
     /// <summary>Whether this is that claim, without an end. An operator's older tool drops newer fields.</summary>
-    public bool IsStill(JobRecord claim) => this with { Host = claim.Host } == claim;
+    public bool IsStill(JobRecord claim) => this with { Host = claim.Host, Request = claim.Request } == claim;
 }
 
 /// <summary>The stored values of <see cref="JobRecord.Outcome"/>.</summary>

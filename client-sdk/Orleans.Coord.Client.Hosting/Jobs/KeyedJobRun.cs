@@ -40,7 +40,9 @@ internal sealed class KeyedJobRun(HostedJob job, string key, HeldZnode hold, Job
         JobSchedule schedule = job.ScheduleOf(old);
         bool skips = job.Options.Missed == MissedOccurrences.Skip;
         JobState state = schedule.Adopt(old, skips && foundDue < now ? foundDue : now);
-        JobState? claim = state.DueAt(now) <= now ? schedule.Claim(state, JobRunner.Runner, job.Host.Id, now) : null;
+        JobState? claim = state.DueAt(now) <= now
+            ? schedule.Claim(state, read.Mzxid, JobRunner.Runner, job.Host.Id, now)
+            : null;
         CoordTransaction writing = Write(client.CreateTransaction(), path, claim ?? state, read);
         if (claim is not null)
         {
@@ -90,26 +92,26 @@ internal sealed class KeyedJobRun(HostedJob job, string key, HeldZnode hold, Job
         return (new(job, key, hold, claim!, written), state);
     }
 
-    public override CoordTransaction CreateGuardedTransaction() => Hold.CreateGuardedTransaction()
+    public override CoordTransaction CreateGuardedTransaction() => Held.CreateGuardedTransaction()
         .IfCreatedAt(Path, Czxid).Check(Path, IsCompleted ? int.MaxValue : CoordClient.AnyVersion);
 
     protected override Task EndAsync(Func<JobState, JobState>? end)
     {
-        _isLocked = Hold.IsHeld;
-        return Hold.ReleaseByAsync(async () =>
+        _isLocked = Held.IsHeld;
+        return Held.ReleaseByAsync(async () =>
         {
             try
             {
                 if (end is not null)
                 {
-                    await RecordAsync(end, () => _isLocked && !Hold.Lost.IsCancellationRequested).ConfigureAwait(false);
+                    await RecordAsync(end, () => _isLocked && !Held.Lost.IsCancellationRequested).ConfigureAwait(false);
                 }
             }
             finally
             {
-                if (_isLocked && !Hold.Client.SessionLost.IsCancellationRequested)
+                if (_isLocked && !Held.Client.SessionLost.IsCancellationRequested)
                 {
-                    await OwnNode.DeleteAsync(Hold.Client, Hold.Path, FencingToken).ConfigureAwait(false);
+                    await OwnNode.DeleteAsync(Held.Client, Held.Path, FencingToken).ConfigureAwait(false);
                 }
             }
         });
@@ -120,7 +122,7 @@ internal sealed class KeyedJobRun(HostedJob job, string key, HeldZnode hold, Job
         CoordTransaction ending = Write(Job.Source.Current.CreateTransaction(), Path, state, read);
         if (_isLocked)
         {
-            ending.IfCreatedAt(Hold.Path, FencingToken).Delete(Hold.Path);
+            ending.IfCreatedAt(Held.Path, FencingToken).Delete(Held.Path);
         }
 
         try
@@ -131,7 +133,7 @@ internal sealed class KeyedJobRun(HostedJob job, string key, HeldZnode hold, Job
             return isWritten;
         }
         catch (TransactionFailedException e) when (
-            e.Code is CoordErrorCode.NoNode or CoordErrorCode.BadVersion && e.Path == Hold.Path)
+            e.Code is CoordErrorCode.NoNode or CoordErrorCode.BadVersion && e.Path == Held.Path)
         {
             _isLocked = false;
             return false;

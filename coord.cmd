@@ -29,7 +29,7 @@ echo coord: the .NET SDK 11 is not installed: get it from https://dot.net and tr
 exit /b 1
 
 :pack
-set "options=-c Release -v quiet -nodeReuse:false"
+set "options=-c Release -p:RunAnalyzers=false -v quiet -nodeReuse:false"
 set "packages=%~dp0artifacts\packages"
 dotnet build "%~dp0client-sdk\Packages.slnf" %options%
 if errorlevel 1 exit /b 1

@@ -15,7 +15,10 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
-      - run: sudo --preserve-env=PATH,DOTNET_ROOT .ci/run
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
+      - run: sudo --preserve-env=DOTNET_ROOT env "PATH=$PATH" .ci/run
 
   packages:
     runs-on: ubuntu-24.04

@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import queue
 import re
 import signal
 import subprocess
@@ -26,10 +27,15 @@ class Process:
 
     def __init__(self, *command, folder=servers.REPOSITORY, environment=None):
         self.lines = []
-        self.process = subprocess.Popen(
-            [str(word) for word in command], cwd=folder, stdin=self.stdin, stdout=subprocess.PIPE, stderr=self.stderr,
-            text=True, errors="replace", env={**os.environ, **(environment or {})})
-        self._reader = threading.Thread(target=self._read, daemon=True)
+        self._command = [str(word) for word in command]
+        self._options = {"cwd": folder, "env": {**os.environ, **(environment or {})}}
+        self.start()
+
+    def start(self):
+        """Runs the program. The constructor does so, and a caller can again once it has ended."""
+        self.process = subprocess.Popen(self._command, stdin=self.stdin, stdout=subprocess.PIPE, stderr=self.stderr,
+                                        text=True, errors="replace", **self._options)
+        self._reader = threading.Thread(target=self._read, args=[self.process], daemon=True)
         self._reader.start()
 
     def __enter__(self):
@@ -48,17 +54,18 @@ class Process:
     def kill(self):
         """Ends it as a crash does. Returns a moment just before the signal."""
         before = time.monotonic()
-        self.end(signal.SIGKILL)
+        self.signal(signal.SIGKILL)
+        self.await_end()
         return before
 
     def stop(self):
         """Ends it in the orderly way."""
-        code = self.end(self.stop_signal)
+        self.signal(self.stop_signal)
+        code = self.await_end()
         assert code == 0, f"ended with code {code}:\n{self.tail()}"
 
-    def end(self, how):
-        """Sends a signal, and waits for the last line. Returns the exit code."""
-        self.signal(how)
+    def await_end(self):
+        """Waits for its end and its last line. Returns the exit code."""
         code = self.process.wait(zkwire.DEADLINE)
         # A child of the program may still have its output open.
         self._reader.join(zkwire.DEADLINE)
@@ -103,13 +110,13 @@ class Process:
         return {int(row[1].partition(":")[2], 16) for row in rows if f"socket:[{row[9]}]" in own}
 
     def hear(self, line):
-        """Gets each line. A subclass may keep some of them elsewhere."""
-        self.lines.append(line)
+        """Gets each line, with its end. A subclass may keep some of them elsewhere."""
+        self.lines.append(line.rstrip("\n"))
 
-    def _read(self):
-        with self.process.stdout as output:
+    def _read(self, process):
+        with process.stdout as output:
             for line in output:
-                self.hear(line.rstrip("\n"))
+                self.hear(line)
 
 
 class Sample(Process):
@@ -127,6 +134,26 @@ class Sample(Process):
         command = command or [*self.dotnet, self.programs.get(name) or servers.program_of(f"samples/{name}")]
         super().__init__(*command, *arguments, folder=folder,
                          environment={"DOTNET_gcServer": "0", **self.environment, **(environment or {})})
+
+
+class Answering(Process):
+    """A program whose lines are read one by one, without delay, so that they can be timed. Its errors are shown."""
+
+    stderr = None
+
+    def start(self):
+        self._unread = queue.SimpleQueue()
+        super().start()
+
+    def hear(self, line):
+        self._unread.put(line.rstrip("\n"))
+
+    def read_line(self):
+        """Waits as long as the program runs."""
+        while self._reader.is_alive() or not self._unread.empty():
+            with contextlib.suppress(queue.Empty):
+                return self._unread.get(timeout=1)
+        raise RuntimeError(f"{' '.join(self._command[:2])} has ended with code {self.process.wait()}")
 
 
 class Replicas(contextlib.ExitStack):

@@ -34,10 +34,7 @@ class Cluster:
             silo.destroy()
 
     def start(self, *numbers):
-        for number in numbers:
-            self.silos[number].launch()
-        for number in numbers:
-            self.silos[number].wait_ready()
+        servers.start_all([self.silos[number] for number in numbers])
 
     @property
     def living(self):
@@ -117,10 +114,7 @@ class Cluster:
             time.sleep(0.5)
             with contextlib.suppress(*BROKEN):
                 return condition()
-        try:
-            suite.eventually(holds, what, 2 * zkwire.DEADLINE)
-        except AssertionError as failure:
-            raise AssertionError(f"{failure}\n{self.logs()}") from None
+        suite.eventually(holds, what, 2 * zkwire.DEADLINE, told=self.logs)
 
     def logs(self):
         return "\n".join(f"silo {number}:\n{silo.log_tail(12)}" for number, silo in self.silos.items())

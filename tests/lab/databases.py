@@ -24,8 +24,11 @@ PACKED = """position('{"Bytes":"T1JESAIA'::bytea IN PayloadBinary) = 1"""
 class Process:
     """A server with a temporary folder and a free port."""
 
+    # Where its folder is made, by default among the temporary files.
+    parent = None
+
     def __enter__(self):
-        self._folder = tempfile.TemporaryDirectory(prefix="interop-")
+        self._folder = tempfile.TemporaryDirectory(prefix="interop-", dir=self.parent)
         self.folder = Path(self._folder.name)
         self.port = servers.free_port()
         self._process = None
@@ -42,9 +45,7 @@ class Process:
 
     def start(self):
         command, environment = self._command()
-        with open(self.folder / "log", "a") as log:
-            self._process = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=log,
-                                             stderr=log, cwd=self.folder, env=os.environ | environment)
+        self._process = servers.spawn(command, self.folder / "log", cwd=self.folder, env=os.environ | environment)
         suite.eventually(self._listens, f"{command[0]} to listen")
 
     def stop(self):
@@ -60,9 +61,12 @@ class Process:
 
 
 class Redis(Process):
-    """It syncs each write before it answers."""
+    """It syncs each write before it answers, unless it is given other options."""
 
     kind = "redis"
+
+    def __init__(self, options=("--save", "", "--appendonly", "yes", "--appendfsync", "always"), parent=None):
+        self._options, self.parent = options, parent
 
     @property
     def connection(self):
@@ -81,8 +85,7 @@ class Redis(Process):
 
     def _command(self):
         tools.need("redis-server")
-        return ["redis-server", "--port", self.port, "--bind", HOST, "--save", "", "--appendonly", "yes",
-                "--appendfsync", "always"], {}
+        return ["redis-server", "--port", self.port, "--bind", HOST, *self._options], {}
 
 
 class Azurite(Process):

@@ -5,7 +5,6 @@ import itertools
 import os
 import shutil
 import signal
-import subprocess
 import tempfile
 import threading
 import time
@@ -34,11 +33,8 @@ class Ensemble:
         self.log = self.folder / "log"
         first = servers.free_port(MEMBERS)
         self.ports = list(range(first, first + MEMBERS))
-        with open(self.log, "wb") as log:
-            self.process = subprocess.Popen(
-                ["./coord", "up", "--nodes", str(MEMBERS), "--port", str(self.ports[0]), "--data", str(self.data),
-                 *self.options],
-                cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.process = servers.spawn(["./coord", "up", "--nodes", MEMBERS, "--port", self.ports[0], "--data", self.data,
+                                      *self.options], self.log)
         ready = "ready " + ",".join(f"127.0.0.1:{port}" for port in self.ports) + "\n"
         try:
             self.wait(lambda: ready in self.log.read_text(), "the ready line", servers.START_DEADLINE)
@@ -87,13 +83,7 @@ class Ensemble:
 
     def mode(self, number):
         """leader, follower, or None while the member does not serve."""
-        try:
-            for line in servers.four_letter_word(self.ports[number - 1], "srvr").splitlines():
-                if line.startswith("Mode: "):
-                    return line.removeprefix("Mode: ")
-        except OSError:
-            pass
-        return None
+        return servers.mode_at(self.ports[number - 1])
 
     def all_serve(self):
         modes = [self.mode(number) for number in range(1, MEMBERS + 1)]
@@ -119,10 +109,7 @@ class Revived(Ensemble):
 
     def __enter__(self):
         with contextlib.ExitStack() as self._ends:
-            for silo in self.silos:
-                self._ends.enter_context(silo.launched())
-            for silo in self.silos:
-                silo.wait_ready()
+            self._ends.enter_context(servers.running(self.silos))
             self._ends.enter_context(suite.Background(self._revive))
             self._ends = self._ends.pop_all()
         return self
@@ -133,10 +120,7 @@ class Revived(Ensemble):
         self._ends.close()
 
     def wait(self, condition, what, seconds=DEADLINE):
-        try:
-            suite.eventually(condition, what, seconds)
-        except AssertionError as failure:
-            raise AssertionError("\n".join([str(failure), *(silo.log_tail() for silo in self.silos)])) from None
+        suite.eventually(condition, what, seconds, told=lambda: "\n".join(silo.log_tail() for silo in self.silos))
 
     def pid(self, number):
         return int((self.silos[number - 1].data / "silo.pid").read_text())

@@ -1,10 +1,8 @@
 """Groups whose members come and go."""
 
-import base64
 import contextlib
 import functools
 import json
-import os
 import shutil
 import subprocess
 import tempfile
@@ -40,25 +38,20 @@ class Silo:
         return f"Coord:ReplicaId={self.number}", f"Coord:Members={members}"
 
     def start(self, *settings):
-        command = [*self.program, "up", "--port", str(self.port), "--data", str(self.data)]
-        for setting in (*self.identity(), "Coord:ReconfigEnabled=true", f"Coord:SuperDigest={SUPER_DIGEST}",
-                        *self.group.settings, *settings):
-            command += ["--set", setting]
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                command, cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.launch(*self.identity(), "Coord:ReconfigEnabled=true", f"Coord:SuperDigest={SUPER_DIGEST}",
+                    *self.group.settings, *settings)
+
+    def launch(self, *settings):
+        """Starts it with these settings alone."""
+        options = [word for setting in settings for word in ("--set", setting)]
+        self.process = servers.spawn([*self.program, "up", "--port", self.port, "--data", self.data, *options],
+                                     self.log)
 
     def says(self, text):
         return text in self.log.read_text()
 
     def mode(self):
-        try:
-            for line in servers.four_letter_word(self.port, "srvr").splitlines():
-                if line.startswith("Mode: "):
-                    return line.removeprefix("Mode: ")
-        except OSError:
-            pass
-        return None
+        return servers.mode_at(self.port)
 
     def state(self):
         """What it is, and the last that it said."""
@@ -83,8 +76,7 @@ class ListedSilo(Silo):
     def identity(self):
         key = self.group.folder / "ensemble.key"
         if not key.exists():
-            key.touch(0o600)
-            key.write_bytes(base64.b64encode(os.urandom(32)))
+            servers.new_key(key)
         listed = ",".join(f"{zkwire.HOST}:{self.group.silos[number].peer_port}" for number in (1, 2, 3))
         return (f"Coord:Cluster={listed}", f"Coord:EnsembleKeyFile={key}", "Coord:JoinIfUnlisted=true",
                 f"Coord:MemberAddress={zkwire.HOST}:{self.peer_port}")
@@ -138,10 +130,7 @@ class Group:
         return first
 
     def wait(self, condition, what):
-        try:
-            suite.eventually(condition, what, DEADLINE)
-        except AssertionError as failure:
-            raise AssertionError(f"{failure}\n" + "\n".join(silo.state() for silo in self.silos.values())) from None
+        suite.eventually(condition, what, told=lambda: "\n".join(silo.state() for silo in self.silos.values()))
 
     def leader(self):
         return self.one("leader")
@@ -172,6 +161,12 @@ class Group:
         said = self.command("add", f"{number}={zkwire.HOST}:{silo.peer_port}", "--clients", str(silo.port), *words)
         assert f"member {number} serves as" in said, said
         return silo
+
+
+class ListedGroup(Group):
+    """The silos of `coord up --cluster`, whatever their number at the moment."""
+
+    silo = ListedSilo
 
 
 class Load:

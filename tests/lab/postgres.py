@@ -10,14 +10,21 @@ from pathlib import Path
 
 from lab import servers
 
-PROGRAMS = Path("/usr/lib/postgresql/15/bin")
+# Those of the newest version that is installed.
+PROGRAMS = max(Path("/usr/lib/postgresql").glob("*/bin"), key=lambda folder: float(folder.parent.name),
+               default=Path("/usr/lib/postgresql/none/bin"))
 
 
 class Postgres:
     """A new database server in a temporary folder. PostgreSQL refuses to run as root, so root runs it as postgres."""
 
+    # Where its folder is made, by default among the temporary files.
+    parent: str | None = None
+    # As docs/POSTGRES.md recommends.
+    tuning = "-c backend_flush_after=256kB -c wal_init_zero=off"
+
     def __enter__(self):
-        self.folder = Path(tempfile.mkdtemp(prefix="interop-"))
+        self.folder = Path(tempfile.mkdtemp(prefix="interop-", dir=self.parent))
         self.port = servers.free_port()
         if os.geteuid() == 0:
             shutil.chown(self.folder, "postgres")
@@ -31,9 +38,7 @@ class Postgres:
 
     def start(self):
         self._run("pg_ctl", "start", "--wait", "--silent", f"--log={self.folder}/log",
-                  f"--options=-p {self.port} -k {self.folder} -c listen_addresses=127.0.0.1 "
-                  # As docs/ORLEANS.md recommends.
-                  "-c backend_flush_after=256kB -c wal_init_zero=off")
+                  f"--options=-p {self.port} -k {self.folder} -c listen_addresses=127.0.0.1 {self.tuning}")
 
     def stop(self):
         self._run("pg_ctl", "stop", "--mode=immediate", "--wait")
@@ -87,4 +92,4 @@ def not_ours(server):
 
 def missing(server):
     """Why tests of silos with a database cannot run here; None if they can."""
-    return not_ours(server) or (None if PROGRAMS.exists() else "PostgreSQL 15 is not installed")
+    return not_ours(server) or (None if PROGRAMS.exists() else "PostgreSQL is not installed")

@@ -15,8 +15,8 @@ import time
 from pathlib import Path
 
 from lab import zkwire
-from lab.zkwire import HOST
 
+HOST = zkwire.HOST
 KINDS = ("coord", "zookeeper")
 REPOSITORY = Path(__file__).resolve().parents[2]
 
@@ -142,6 +142,15 @@ def four_letter_word(port, word):
         return answer.decode()
 
 
+def mode_at(port):
+    """leader, follower or observer; None while nobody serves the port."""
+    with contextlib.suppress(OSError):
+        for line in four_letter_word(port, "srvr").splitlines():
+            if line.startswith("Mode: "):
+                return line.removeprefix("Mode: ")
+    return None
+
+
 def coord_settings(sasl_users=(), **settings):
     """Settings as our silo spells them."""
     spelled = [f"{SETTINGS[name][0]}={_text(value)}" for name, value in settings.items()]
@@ -187,29 +196,25 @@ def with_members(count, extra=(), **settings):
             for number in range(1, count + 1)]
 
 
-class Server:
-    """One server with its own data folder and a fixed port."""
+def spawn(command, log, **options):
+    """Starts a process whose output is added to a file. The options are those of `subprocess.Popen`."""
+    with open(log, "ab") as output:
+        usual = {"cwd": REPOSITORY, "stdin": subprocess.DEVNULL, "stdout": output, "stderr": output}
+        return subprocess.Popen([str(word) for word in command], **usual | options)
 
-    def __init__(self, kind, extra=(), sasl_users=(), descriptors=None, heap_mib=512, container_mib=None, **settings):
-        self.kind = kind
+
+class Daemon:
+    """A server's process, with a folder, a log and a port that last through its restarts.
+
+    A subclass gives its `_command`. Unless it overrides `_serves`, it is ready when its port accepts connections.
+    """
+
+    def __init__(self, folder=None):
         self.port = free_port()
-        self.admin_port = free_port()
-        self.folder = Path(tempfile.mkdtemp(prefix="interop-"))
+        self.folder = Path(folder or tempfile.mkdtemp(prefix="interop-"))
         self.data = self.folder / "data"
-        self.data.mkdir()
+        self.data.mkdir(parents=True)
         self.log = self.folder / "server.log"
-        # It is used if it exists, unless the silo has certificates.
-        self.key = self.folder / "ensemble.key"
-        self.program = ["./coord"]
-        self._settings = settings
-        self._extra = list(extra)
-        self._descriptors = descriptors
-        self._heap_mib = heap_mib
-        # In a container, .NET limits its heap to three quarters of the memory.
-        self.heap_limit = container_mib and (container_mib << 20) * 3 // 4
-        # A real ZooKeeper's line for each member of its ensemble, and its own number in it.
-        self._ensemble, self._number = [], None
-        self._sasl_users = dict(sasl_users)
         self._process = None
         self._keep = False
 
@@ -233,17 +238,6 @@ class Server:
         finally:
             self.destroy()
 
-    @staticmethod
-    def real_ensemble(roles, **settings):
-        """Real ZooKeepers that are one ensemble, not started yet: one for each of `roles`, participant or observer."""
-        members = [Server("zookeeper", **settings) for _ in roles]
-        lines = [f"server.{number}={HOST}:{free_port()}:{free_port()}:{role}" for number, role in enumerate(roles, 1)]
-        for number, (member, role) in enumerate(zip(members, roles), 1):
-            member._ensemble, member._number = lines + ["initLimit=10", "syncLimit=5"], number
-            if role == "observer":
-                member._ensemble = member._ensemble + ["peerType=observer"]
-        return members
-
     @property
     def address(self):
         return f"{HOST}:{self.port}"
@@ -254,15 +248,8 @@ class Server:
 
     @property
     def pid(self):
-        """The serving process; None while `./coord up` has not started it yet."""
-        if self.kind == "zookeeper":
-            return self._process.pid
-        try:
-            pid = int((self.data / "silo.pid").read_text())
-        except (FileNotFoundError, ValueError):
-            return None
-        # After a crash the file still names the dead process, whose number may belong to a stranger.
-        return pid if _descends(pid, self._process.pid) else None
+        """The serving process."""
+        return self._process.pid
 
     def start(self):
         """Starts the server and returns once it serves."""
@@ -272,17 +259,9 @@ class Server:
     def launch(self):
         """Starts the process and returns at once."""
         assert not self.running
-        command = self._zookeeper_command() if self.kind == "zookeeper" else self._coord_command()
         self._log_start = self.log.stat().st_size if self.log.exists() else 0
         self._launched = time.monotonic()
-        limit = {"DOTNET_GCHeapHardLimit": f"{self.heap_limit:x}"} if self.heap_limit else {}
-        with open(self.log, "ab") as log:
-            self._process = subprocess.Popen(
-                command, cwd=REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=os.environ | limit,
-                preexec_fn=self._limit if self._descriptors else None)
-
-    def _limit(self):
-        resource.setrlimit(resource.RLIMIT_NOFILE, (self._descriptors, self._descriptors))
+        self._process = spawn(self._command(), self.log, **self._options())
 
     def wait_ready(self):
         deadline = time.monotonic() + START_DEADLINE
@@ -331,6 +310,79 @@ class Server:
     def log_tail(self, lines=25):
         return "\n".join(self.log.read_text(errors="replace").splitlines()[-lines:])
 
+    def _command(self):
+        raise NotImplementedError
+
+    def _options(self):
+        """Further options for `subprocess.Popen`."""
+        return {}
+
+    def _serves(self):
+        with socket.socket() as client:
+            return client.connect_ex((HOST, self.port)) == 0
+
+    def _await_end(self):
+        try:
+            self._process.wait(STOP_DEADLINE)
+        except subprocess.TimeoutExpired:
+            self._process.kill()
+            self._process.wait()
+            raise RuntimeError(f"the server did not end in {STOP_DEADLINE} s:\n{self.log_tail()}") from None
+
+
+class Server(Daemon):
+    """One server with its own data folder and a fixed port."""
+
+    def __init__(self, kind, extra=(), sasl_users=(), descriptors=None, heap_mib=512, container_mib=None, **settings):
+        super().__init__()
+        self.kind = kind
+        self.admin_port = free_port()
+        # It is used if it exists, unless the silo has certificates.
+        self.key = self.folder / "ensemble.key"
+        self.program = ["./coord"]
+        self._settings = settings
+        self._extra = list(extra)
+        self._descriptors = descriptors
+        self._heap_mib = heap_mib
+        # In a container, .NET limits its heap to three quarters of the memory.
+        self.heap_limit = container_mib and (container_mib << 20) * 3 // 4
+        # A real ZooKeeper's line for each member of its ensemble, and its own number in it.
+        self._ensemble, self._number = [], None
+        self._sasl_users = dict(sasl_users)
+
+    @staticmethod
+    def real_ensemble(roles, **settings):
+        """Real ZooKeepers that are one ensemble, not started yet: one for each of `roles`, participant or observer."""
+        members = [Server("zookeeper", **settings) for _ in roles]
+        lines = [f"server.{number}={HOST}:{free_port()}:{free_port()}:{role}" for number, role in enumerate(roles, 1)]
+        for number, (member, role) in enumerate(zip(members, roles), 1):
+            member._ensemble, member._number = lines + ["initLimit=10", "syncLimit=5"], number
+            if role == "observer":
+                member._ensemble = member._ensemble + ["peerType=observer"]
+        return members
+
+    @property
+    def pid(self):
+        """The serving process; None while `./coord up` has not started it yet."""
+        if self.kind == "zookeeper":
+            return self._process.pid
+        try:
+            pid = int((self.data / "silo.pid").read_text())
+        except (FileNotFoundError, ValueError):
+            return None
+        # After a crash the file still names the dead process, whose number may belong to a stranger.
+        return pid if _descends(pid, self._process.pid) else None
+
+    def _command(self):
+        return self._zookeeper_command() if self.kind == "zookeeper" else self._coord_command()
+
+    def _options(self):
+        limit = {"DOTNET_GCHeapHardLimit": f"{self.heap_limit:x}"} if self.heap_limit else {}
+        return {"env": os.environ | limit, "preexec_fn": self._limit if self._descriptors else None}
+
+    def _limit(self):
+        resource.setrlimit(resource.RLIMIT_NOFILE, (self._descriptors, self._descriptors))
+
     def _serves(self):
         if self.kind == "coord":
             with open(self.log, "rb") as log:
@@ -343,14 +395,6 @@ class Server:
             return True
         except (OSError, zkwire.Disconnected):
             return False
-
-    def _await_end(self):
-        try:
-            self._process.wait(STOP_DEADLINE)
-        except subprocess.TimeoutExpired:
-            self._process.kill()
-            self._process.wait()
-            raise RuntimeError(f"the server did not end in {STOP_DEADLINE} s:\n{self.log_tail()}") from None
 
     def _coord_command(self):
         command = [*self.program, "up", "--port", str(self.port), "--data", str(self.data)]
@@ -418,21 +462,26 @@ def _descends(pid, ancestor):
     return False
 
 
+def start_all(members):
+    """Starts servers together, because each one is ready only once the others run."""
+    for member in members:
+        member.launch()
+    for member in members:
+        member.wait_ready()
+
+
 @contextlib.contextmanager
 def running(members):
-    try:
-        for member in members:
-            member.launch()
-        for member in members:
-            member.wait_ready()
+    """Yields the servers once all are ready, and destroys them when the block ends."""
+    with contextlib.ExitStack() as ends:
+        for member in reversed(members):
+            ends.callback(member.destroy)
+        start_all(members)
         yield members
-    finally:
-        for member in members:
-            member.destroy()
 
 
 def replace(silo, program):
-    """`exchange` for a servers.Server."""
+    """Stops a silo in the orderly way, and starts it with another program."""
     assert silo.stop() == 0, silo.log_tail()
     silo.program = program
     silo.start()

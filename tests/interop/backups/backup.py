@@ -34,13 +34,6 @@ def tree_of(client, path):
     return found
 
 
-def start(group):
-    for silo in group:
-        silo.launch()
-    for silo in group:
-        silo.wait_ready()
-
-
 def patiently(work):
     """Does it again while members that have just started elect another leader, and send their clients away."""
     end = time.monotonic() + DEADLINE
@@ -99,7 +92,7 @@ def test_the_whole_way():
             said = backup("restore", *place, "--voters", "1,2,3", "--before-zxid", hex(deleted),
                           *(word for silo in fresh for word in ("--data", silo.data)))
             assert f"as of zxid {hex(deleted - 1)}" in said and "the backup ends there" not in said, said
-            start(fresh)
+            servers.start_all(fresh)
 
             def compare():
                 # A client that saw the old silo's last write is served.

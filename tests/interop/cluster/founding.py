@@ -5,7 +5,6 @@ import shutil
 import subprocess
 import sys
 import unittest
-from collections.abc import Iterator
 
 from lab import servers, suite, zkwire
 from lab.scenarios import replacing
@@ -14,16 +13,6 @@ SUITES = [suite.Suite("founding", part="cluster", minutes=20, short=True)]
 
 NEEDS_ALL = "A new group begins only when all its first members run"
 QUICK = "Coord:ElectionTimeoutMs=500"
-
-
-@contextlib.contextmanager
-def launched(silos: list[servers.Server]) -> Iterator[list[servers.Server]]:
-    with contextlib.ExitStack() as ends:
-        for silo in silos:
-            ends.enter_context(silo.launched())
-        for silo in silos:
-            silo.wait_ready()
-        yield silos
 
 
 def wipe(*silos: servers.Server) -> None:
@@ -61,7 +50,7 @@ def coord(silos: list[servers.Server], *words: str) -> str:
 
 
 def _lose_two_then_all(silos: list[servers.Server]) -> None:
-    with launched(silos):
+    with servers.running(silos):
         before = write(silos[2], "/old")
         silos[2].stop()
         wipe(*silos[:2])
@@ -141,7 +130,7 @@ def test_lone_silo_grows() -> None:
         before = write(lone, "/kept")
         lone.stop()
         a.data = lone.data
-        with a, launched([b, c]):
+        with a, servers.running([b, c]):
             suite.eventually(lambda: coord(silos, "member", "list").count("follower") == 2, "they vote")
             a.kill()
             suite.eventually(lambda: "leader" in coord([b, c], "status"), "another one leads")

@@ -12,18 +12,13 @@ SUITES = [suite.Suite("grid", part="cluster", minutes=20, short=True, long_optio
 VOTERS = (1, 2, 3)
 
 
-class Cluster(membership.Group):
-    """The silos of one cluster, started one by one."""
-
-    silo = membership.ListedSilo
-
-    def states(self):
-        """The kind and state of each member in `./coord member list`; empty while there is no list yet."""
-        said = subprocess.run(
-            ["./coord", "member", "list", "--servers", ",".join(f"{zkwire.HOST}:{port}" for port in self.ports)],
-            cwd=servers.REPOSITORY, capture_output=True, text=True, timeout=membership.DEADLINE).stdout
-        rows = [line.split() for line in said.splitlines() if line[:1].isdigit()]
-        return {int(row[0]): " ".join(row[1:-3]) for row in rows}
+def states(cluster):
+    """The kind and state of each member in `./coord member list`; empty while there is no list yet."""
+    said = subprocess.run(
+        ["./coord", "member", "list", "--servers", ",".join(f"{zkwire.HOST}:{port}" for port in cluster.ports)],
+        cwd=servers.REPOSITORY, capture_output=True, text=True, timeout=membership.DEADLINE).stdout
+    rows = [line.split() for line in said.splitlines() if line[:1].isdigit()]
+    return {int(row[0]): " ".join(row[1:-3]) for row in rows}
 
 
 def test_voters(cluster):
@@ -32,7 +27,7 @@ def test_voters(cluster):
     for silo in cluster.silos.values():
         silo.start()
     cluster.leader()
-    cluster.wait(lambda: sorted(cluster.states().values())
+    cluster.wait(lambda: sorted(states(cluster).values())
                  == ["participant follower", "participant follower", "participant leader"], "three voters in the list")
     # A guest loses its links when it becomes a member. A follower then has no leader, and turns clients away.
     guests = [line for silo in cluster.silos.values() for line in silo.log.read_text().splitlines() if "[218]" in line]
@@ -44,7 +39,7 @@ def test_join(cluster):
     with membership.Load(cluster):
         silo = cluster.add(4)
         cluster.wait(lambda: silo.mode() == "observer", "the new silo to serve")
-        assert cluster.states()[4] == "observer observer"
+        assert states(cluster)[4] == "observer observer"
 
 
 def test_pause(cluster):
@@ -89,7 +84,7 @@ def main():
             report.add("SKIP", test.__doc__, lacking)
         print(suite.summary(0, 0, len(tests)))
         sys.exit(0)
-    with Cluster() as cluster:
+    with membership.ListedGroup() as cluster:
         suite.run_tests(report, options.match, tests, cluster)
     sys.exit(report.finish())
 

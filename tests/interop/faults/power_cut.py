@@ -94,7 +94,7 @@ class LargeWriter(Writer):
         return request, note
 
 
-class Cluster:
+class Trial:
     """Silos on disks of their own, with writers in the default tree and in a namespace."""
 
     def __init__(self, ends, count, seed):
@@ -118,9 +118,7 @@ class Cluster:
     def start(self, launcher=()):
         for silo in self.silos:
             silo.program = [*launcher, "dotnet", str(PROGRAM)]
-            silo.launch()
-        for silo in self.silos:
-            silo.wait_ready()
+        servers.start_all(self.silos)
 
     def reattach(self):
         for writer in self.writers:
@@ -193,7 +191,7 @@ def cluster_of(count, seed):
     if os.getpid() != 1:
         raise unittest.SkipTest("wants root, and namespaces")
     with contextlib.ExitStack() as ends:
-        yield Cluster(ends, count, seed)
+        yield Trial(ends, count, seed)
 
 
 def survive(count, rounds, seed):

@@ -122,11 +122,7 @@ def test_ensemble(source):
     assert printed.count("verified") == 3, printed
     # Otherwise the first start would choose the voters.
     assert (members[0].data / "VOTERS").read_text().startswith("voters 1 2 3\n")
-    try:
-        for member in members:
-            member.launch()
-        for member in members:
-            member.wait_ready()
+    with servers.running(members):
         noted = compare(source, members[2])
         members[0].kill()
         members[0].start()
@@ -135,9 +131,6 @@ def test_ensemble(source):
         client.must(zkwire.create("/by-the-new-ensemble", b""))
         client.close()
         return noted
-    finally:
-        for member in members:
-            member.destroy()
 
 
 def test_not_twice(source):
@@ -228,10 +221,7 @@ def test_observer(_):
     observer = members[2]
     target = new_silo()
     try:
-        for member in members:
-            member.launch()
-        for member in members:
-            member.wait_ready()
+        servers.start_all(members)
         with moving.Writers(members[0].address, 6) as beside, moving.Writers(observer.address, 6, 6) as through:
             suite.eventually(lambda: beside.written > 600 and through.written > 600, "enough writes")
             observer.kill()

@@ -1,6 +1,5 @@
 """Prometheus: what promtool says of the figures and the rules; alerts that fire in a real one; the board's figures."""
 
-import contextlib
 import json
 import os
 import re
@@ -35,19 +34,6 @@ STAT = re.compile(
     r"Received: \d+\nSent: \d+\nConnections: \d+\nOutstanding: \d+\nZxid: 0x[0-9a-f]+\nMode: \w+\n(?:.*\n)*"
     r"Node count: \d+\n")
 WORDS = {"by", "le", "kind", "job", "instance", "sum", "max", "min", "count", "rate", "increase", "time", "up", "for", "and"}
-
-
-@contextlib.contextmanager
-def running(members):
-    try:
-        for member in members:
-            member.launch()
-        for member in members:
-            member.wait_ready()
-        yield members
-    finally:
-        for member in members:
-            member.destroy()
 
 
 def test_rules():
@@ -87,7 +73,7 @@ def test_first_events():
 
 def test_ensemble():
     """promtool has nothing against the figures; the board's are there; a lost quorum and a killed member are alerted on"""
-    with running(servers.ensemble(3)) as members, Prometheus(members) as prometheus:
+    with servers.running(servers.ensemble(3)) as members, Prometheus(members) as prometheus:
         texts = [figures(member) for member in members]
         for text in texts:
             promtool("check", "metrics", text=text)
@@ -122,7 +108,7 @@ def test_ensemble():
 
 def test_paused_voters():
     """a leader whose voters are paused does not send the operator to voters without a link, of which there are none"""
-    with running(servers.ensemble(3)) as members:
+    with servers.running(servers.ensemble(3)) as members:
         [leader] = [member for member in members if "\ncoord_is_leader 1\n" in figures(member)]
         paused = [member.pid for member in members if member is not leader]
         try:
@@ -138,7 +124,7 @@ def test_paused_voters():
 
 def test_agents():
     """agents made for ZooKeeper can read the words `stat` and `mntr`"""
-    with running([servers.Server("coord")]) as [silo]:
+    with servers.running([servers.Server("coord")]) as [silo]:
         client = zkwire.Client(silo.port)
         assert STAT.fullmatch(servers.four_letter_word(silo.port, "stat\n")), servers.four_letter_word(silo.port, "stat")
         for line in servers.four_letter_word(silo.port, "mntr\n").splitlines():
@@ -157,7 +143,7 @@ def test_disk_and_certificate():
             f"Coord:ClientTls:Port={servers.free_port()}", f"Coord:ClientTls:Certificate={folder}/cert.pem",
             f"Coord:ClientTls:Key={folder}/key.pem", "Coord:ClientTls:ClientAuth=none",
             "Coord:DiskReserveBytes=1099511627776"]
-        with running([servers.Server("coord", settings)]) as [silo], Prometheus([silo]) as prometheus:
+        with servers.running([servers.Server("coord", settings)]) as [silo], Prometheus([silo]) as prometheus:
             for alert in ("CoordDiskLow", "CoordCertificateEnds"):
                 suite.eventually(lambda: alert in prometheus.alerts("firing"), f"the alert {alert}")
             log = silo.log.read_text()

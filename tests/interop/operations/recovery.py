@@ -23,13 +23,6 @@ def recover(*words, code=0):
     return done.stdout + done.stderr
 
 
-def start(group):
-    for silo in group:
-        silo.launch()
-    for silo in group:
-        silo.wait_ready()
-
-
 def stopped(group):
     for silo in group:
         silo.destroy()
@@ -48,7 +41,7 @@ def eventually(group, condition, what):
 
 def lose_two_and_recover(group):
     try:
-        start(group)
+        servers.start_all(group)
         survivor, second, third = group
         client = zkwire.Client(survivor.port)
         client.must(zkwire.create("/kept", b"before"))
@@ -145,7 +138,7 @@ def test_certificates_are_renewed():
         for number, silo in enumerate(group, 1):
             files.put(number, 0, "ours", ["ours"])
             silo._extra += files.settings(number)
-        start(group)
+        servers.start_all(group)
         client = zkwire.Client(group[0].port)
         client.must(zkwire.create("/written"))
         before = _term(group[0])

@@ -4,11 +4,9 @@ For a new release, `--record NAME` saves its data as NAME.tar.gz. That takes Pos
 release whose solution is built.
 """
 
-import base64
 import contextlib
 import json
 import logging
-import os
 import re
 import shutil
 import subprocess
@@ -31,6 +29,11 @@ from lab.scenarios.records import (NAMESPACE_PORT, RELEASED, SETTINGS, SUPER, at
 SUITES = [suite.Suite("compatibility", part="operations", minutes=20, short=True, long_options=["--long"])]
 NEEDS = ["python3-kazoo", "redis-server"]
 
+KEYED = servers.program_of("tests/Keyed.Application")
+ODD_KEY = "名前/with spaces"
+# The fields of a CoordJobStatus, and of its runs, that are stored.
+LASTING = ("Name", "Key", "Schedule", "TimeZone", "IsPaused", "PausedAt", "PausedBy", "HasFailed")
+LASTING_OF_RUNS = ("ScheduledFor", "Attempt", "Outcome", "Error", "Runner", "RequestedBy", "StartedAt", "EndedAt")
 YEAR_MS = 365 * 86_400_000
 
 
@@ -119,8 +122,7 @@ def test_clusters(_):
 def application(data, program=None):
     """One silo of the sample ClusterDuties. Its `address` is that of its port for clients."""
     address, key, port = f"{zkwire.HOST}:{servers.free_port()}", data.with_suffix(".key"), servers.free_port()
-    key.touch(0o600)
-    key.write_bytes(base64.b64encode(os.urandom(32)))
+    servers.new_key(key)
     with applications.Sample(duties.SAMPLE, address, key, address, data, port, folder=data.parent,
                              command=program and ["dotnet", program]) as silo:
         silo.address = at(port).address
@@ -247,6 +249,94 @@ def test_programs_on_postgres(_):
             require_whole(part, silo)
         opened.append(release)
     assert opened
+
+
+class Keyed(applications.Process):
+    """A replica of tests/Keyed.Application. Its `address` is that of its port for clients."""
+
+    def __init__(self, database, program=KEYED):
+        port = servers.free_port()
+        self.address = at(port).address
+        super().__init__("dotnet", program, f"connection={database.connection_string()}", f"port={servers.free_port()}",
+                         f"Coord:ClientAddress={zkwire.HOST}", f"Coord:ClientPort={port}", *SETTINGS[:-1])
+
+    def ask(self, *command):
+        self.await_line("^ready")
+        before = len(self.lines)
+        self.tell(json.dumps(command))
+        return json.loads(self.lines[self.await_line("^answer ", before) - 1].partition(" ")[2])
+
+    def steps(self, name=None):
+        """The runs of a job, or the counts of a singleton, by `NAME/KEY`."""
+        steps = [json.loads(line.partition(" ")[2]) for line in list(self.lines) if line.startswith("step ")]
+        return [step for step in steps if name in (None, step["name"])]
+
+    def await_steps(self, name, count=1):
+        return self.wait(lambda: len(self.steps(name)) >= count and self.steps(name), f"{count} steps of {name}")
+
+    def resting_jobs(self):
+        """What must not change about the jobs that do not run by themselves."""
+        statuses = [self.ask("status"), *(self.ask("status", key) for key in ("globex", "initech", "failing"))]
+        return [{field: status[field] for field in LASTING}
+                | {"Runs": [{field: run[field] for field in LASTING_OF_RUNS} for run in status["Runs"]]}
+                for status in statuses]
+
+    def stop(self):
+        self.tell("stop")
+        assert self.await_end() == 0, self.tail()
+
+
+def test_calls(_):
+    """the tables of AddCoordPostgres open whole: jobs by key, pauses, histories and singletons' states go on"""
+    servers.build(KEYED)
+    opened = []
+    for release, part, _ in stored("call"):
+        recorded = json.loads((part / "work.json").read_text())
+        with restored(part) as database, Keyed(database) as replica:
+            assert sorted(replica.ask("pollers")) == recorded["pollers"], release
+            require_whole(part, replica)
+            # The pollers count twice a second, so a job that had lost its pause would have run by then.
+            replica.await_steps("poller/acme", 8)
+            assert replica.resting_jobs() == recorded["jobs"], (release, replica.resting_jobs(), recorded["jobs"])
+            resting = ("Report/", "Invoice/globex", "poller/removed")
+            assert not any(map(replica.steps, resting)), (release, replica.tail())
+            assert replica.ask("resume") and replica.ask("resume", "globex") and replica.ask("add", "removed")
+            for name, last in recorded["steps"].items():
+                first = replica.await_steps(name)[0]
+                assert first["token"] > last["token"], (release, last, first)
+                if name.startswith(("importer", "poller")):
+                    # The stop may have come between a write and the line that tells of it.
+                    assert first["value"] - last["value"] in (1, 2), (release, last, first)
+                else:
+                    assert first["value"] > last["value"], (release, last, first)
+        opened.append(release)
+    assert opened
+
+
+def record_call(folder, program):
+    """Saves the tables of AddCoordPostgres. Each kind of work has one key that goes on, and one that rests."""
+    with postgres.Postgres() as database, Keyed(database, program) as replica:
+        for key in ("acme", ODD_KEY, "globex"):
+            replica.ask("schedule", key, "* * * * * *", "UTC")
+        for key in ("initech", "failing"):
+            # The fifth Monday of a February does not come before 2044.
+            replica.ask("schedule", key, "0 6 * 2 1#5", "Asia/Tokyo")
+            suite.eventually(lambda: replica.ask("run", key), f"a run of {key} by hand")
+        for key in ("acme", ODD_KEY, "removed"):
+            replica.ask("add", key)
+        going = ["Report/", "importer/0", *(f"Invoice/{key}" for key in ("acme", ODD_KEY, "globex")),
+                 *(f"poller/{key}" for key in ("acme", ODD_KEY, "removed"))]
+        for name in going:
+            replica.await_steps(name, 4)
+        assert replica.ask("pause") and replica.ask("pause", "globex") and replica.ask("remove", "removed")
+        record_tree(folder, replica)
+        suite.eventually(lambda: all(job["Runs"] and all(run["EndedAt"] for run in job["Runs"])
+                                     for job in replica.resting_jobs()), "the last runs to end")
+        work = {"jobs": replica.resting_jobs(), "pollers": sorted(replica.ask("pollers"))}
+        replica.stop()
+        work["steps"] = {name: replica.steps(name)[-1] for name in going}
+        (folder / "work.json").write_text(json.dumps(work, indent=1))
+        database.save(folder / "database.sql")
 
 
 def record_cluster(folder, program):
@@ -411,6 +501,7 @@ def record(name, checkout):
         record_application(folder / "application", sample)
         record_paused(folder / "paused", sample, program)
         record_stores(folder, program)
+        record_call(folder / "call", built(KEYED))
         with tarfile.open(RELEASED / f"{name}.tar.gz", "w:gz") as archive:
             for part in sorted(folder.iterdir()):
                 archive.add(part, part.name)

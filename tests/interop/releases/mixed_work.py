@@ -21,11 +21,11 @@ FOLDER = servers.REPOSITORY / "artifacts/mixed-work"
 Term = collections.namedtuple("Term", "token begin end count silo")
 
 
-def compile_with(sample, constant):
+def compile_with(sample, name):
     """Compiles the program with the libraries that lie beside a sample's program."""
-    folder = FOLDER / constant.lower()
+    folder = FOLDER / name
     shutil.copytree(Path(__file__).with_name("mixed-work"), folder, dirs_exist_ok=True)
-    command = ["tools/build", "--quick", folder, f"-p:Which={constant}", f"-p:Libraries={Path(sample).parent}"]
+    command = ["tools/build", "--quick", folder, f"-p:Libraries={Path(sample).parent}"]
     done = subprocess.run(command, cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, text=True)
     assert done.returncode == 0, done.stdout[-3000:]
@@ -89,8 +89,8 @@ def test_upgrade():
     """silos are exchanged one by one, also a canary that goes back, and in the end the work is even"""
     sample = f"samples/{duties.SAMPLE}"
     servers.build(servers.program_of(sample))
-    old = compile_with(releases.program_of(releases.PREVIOUS, sample, duties.SAMPLE)[1], "PREVIOUS")
-    new = compile_with(servers.program_of(sample), "CURRENT")
+    old = compile_with(releases.program_of(releases.PREVIOUS, sample, duties.SAMPLE)[1], "previous")
+    new = compile_with(servers.program_of(sample), "current")
     with Mixed(old) as cluster:
         cluster.heal()
         cluster.all_work()

@@ -67,16 +67,6 @@ def with_data(silo, folder):
     return silo
 
 
-@contextlib.contextmanager
-def running(silos):
-    with contextlib.ExitStack() as ends:
-        for silo in silos:
-            ends.enter_context(silo.launched())
-        for silo in silos:
-            silo.wait_ready()
-        yield
-
-
 def test_lone(records):
     """a lone `coord up` needs no step"""
     port, offset = free_namespace_port()
@@ -99,7 +89,7 @@ def test_nodes(records):
 def test_members(records):
     """`Members` needs no step"""
     silos = servers.with_members(3, SETTINGS)
-    with running([with_data(silo, records / f"members/{number}") for number, silo in enumerate(silos, 1)]):
+    with servers.running([with_data(silo, records / f"members/{number}") for number, silo in enumerate(silos, 1)]):
         require_whole(records / "members", silos[0])
 
 
@@ -120,7 +110,7 @@ def test_voters(records):
             *without_removed(old, text), f"Coord:Cluster={on_this_machine(listed, addresses)}",
             f"Coord:MemberAddress={address}", f"Coord:AllowAnonymous={allowed}"]))
         write_key(silos[-1].key, KEY)
-    with running([with_data(silo, records / f"voters/{number}") for number, silo in enumerate(silos, 1)]):
+    with servers.running([with_data(silo, records / f"voters/{number}") for number, silo in enumerate(silos, 1)]):
         require_whole(records / "voters", silos[0], at(port, port + 1, port + 2))
 
 

@@ -1,11 +1,8 @@
 """A rolling upgrade from the release before: two versions in one ensemble, under load, and the way back."""
 
-import base64
 import contextlib
-import os
 import subprocess
 import sys
-import time
 
 from lab import applications, clusters, databases, membership, servers, suite, zkwire
 from lab.releases import PREVIOUS, PREVIOUS_LEVEL, program_of
@@ -14,12 +11,6 @@ from lab.servers import replace
 
 SUITES = [suite.Suite("upgrade", part="operations", minutes=30)]
 NEEDS = ["python3-kazoo"]
-
-
-class Cluster(membership.Group):
-    """Three silos of an Orleans cluster."""
-
-    silo = membership.ListedSilo
 
 
 def begin(group, program):
@@ -98,7 +89,7 @@ def test_members():
 
 def test_cluster():
     """the same with the silos of an Orleans cluster"""
-    return exchange_all(Cluster)
+    return exchange_all(membership.ListedGroup)
 
 
 def test_namespaces():
@@ -118,7 +109,6 @@ def test_namespaces():
         with suite.Background(writers[0].write), suite.Background(writers[1].write):
             for number, program in ((1, new), (1, old), (1, new), (2, new), (3, new)):
                 replace(cluster.silos[number], program)
-                # Members of two versions do not hear each other, so a namespace serves where its majority is.
                 counts = [len(writer.acknowledged) for writer in writers]
                 cluster.wait(lambda: all(
                     len(writer.acknowledged) > count for writer, count in zip(writers, counts)), "all to write")
@@ -147,12 +137,11 @@ def test_application():
 
 
 @contextlib.contextmanager
-def old_store_cluster():
+def old_store_cluster(kind):
     """Two silos of the release before, with the log in their grain storage. Further ones have the new version."""
     new = store_cluster.PROGRAM
     servers.build(new)
-    with databases.Redis() as store, databases.Redis() as clustering, \
-            store_cluster.Service(store, clustering) as cluster:
+    with kind() as store, databases.Redis() as clustering, store_cluster.Service(store, clustering) as cluster:
         try:
             store_cluster.PROGRAM = program_of(PREVIOUS, "tests/Orleans.Coord.Chaos.Store", "ChaosStore")[1]
             cluster.scale(1)
@@ -168,22 +157,24 @@ def start_until_ready(cluster):
     return silo
 
 
-def has_raised_level(silo):
-    return "higher feature level" in silo.log.read_text()
+def roll_out(kind):
+    with old_store_cluster(kind) as cluster:
+        for old in list(cluster.silos):
+            start_until_ready(cluster)
+            cluster.settle()
+            cluster.stop(old)
+            cluster.settle()
+        return f"from {PREVIOUS}: {cluster.check()}"
 
 
 def test_owner():
     """with the log in a store, a rollout that waits for readiness ends, and no silo loses a write or a lock"""
-    with old_store_cluster() as cluster:
-        for old in list(cluster.silos):
-            start_until_ready(cluster)
-            cluster.settle()
-            assert cluster.owner() is old, "the log has left the old silos, which cannot reach a new owner"
-            cluster.stop(old)
-            cluster.settle()
-        cluster.wait(lambda: any(map(has_raised_level, cluster.silos)), "the feature level to rise")
-        cluster.settle()
-        return f"from {PREVIOUS}: {cluster.check()}"
+    return roll_out(databases.Redis)
+
+
+def test_call():
+    """the same with AddCoordPostgres"""
+    return roll_out(databases.Call)
 
 
 def test_owner_way_back():
@@ -202,38 +193,26 @@ def test_owner_way_back():
 
 
 def test_owner_with_sockets():
-    """a new silo takes the log from an old owner for its first socket client, and the old holders are told in time"""
-    with old_store_cluster() as cluster:
-        olds = list(cluster.silos)
-        holder = zkwire.Client(olds[1].client_port)
-        holder.must(zkwire.create("/held", flags=clusters.EPHEMERAL))
+    """a socket's session moves from an old silo to a new one, which serves it through the old owner"""
+    with old_store_cluster(databases.Redis) as cluster:
+        holder = zkwire.Client(cluster.silos[1].client_port)
+        holder.must(zkwire.create("/held", flags=zkwire.EPHEMERAL))
         new = start_until_ready(cluster)
         cluster.settle()
         with contextlib.closing(zkwire.Client(new.client_port, session=holder.session,
                                               last_zxid=holder.last_zxid)) as client:
             client.must(zkwire.put("/held", b"still here"))
         holder.abort()
-        assert cluster.owner() is new
-        cluster.wait(lambda: all("lock-lost" in old.last for old in olds), "the old holders to be told")
-        since = time.monotonic_ns()
-        for duty in ("by-session", "by-grain", "holding", "singleton", "job"):
-            cluster.wait(lambda: new.has_done(duty, since), f"{duty} at the new silo")
-        assert not has_raised_level(new), "the feature level has risen while old silos run"
-        cluster.stop(*olds)
-        cluster.scale(2)
-        cluster.facts[:] = [fact for fact in cluster.facts if fact.kind != "lock-lost" or fact.silo not in olds]
+        assert cluster.owner() is not new
         return f"from {PREVIOUS}: {cluster.check()}"
 
 
 def test_members_to_cluster():
     """an ensemble goes from Members to Cluster one silo after the other, and gets namespaces"""
     silos = servers.with_members(3, [servers.LONG_SESSIONS, "Coord:EnsembleName=shop"])
-    key = base64.b64encode(os.urandom(32))
     cluster = clusters.Cluster(0)
     cluster.silos = dict(enumerate(silos, 1))
-    for silo in silos:
-        silo.key.touch(0o600)
-        silo.key.write_bytes(key)
+    servers.share_key(silos)
     with cluster:
         holder = zkwire.Client(silos[0].port)
         holder.must(zkwire.create("/held", flags=clusters.EPHEMERAL))

@@ -332,7 +332,7 @@ def test_redis_without_persistence(lab):
 
         refused = cluster.start()
         cluster.silos.remove(refused)
-        assert refused.wait() != 0 and "appendonly yes" in refused.log.read_text()
+        assert refused.await_end() != 0 and "appendonly yes" in refused.log.read_text()
         cluster.start(**{"set:TemporaryData": True})
         cluster.start(environment="Development")
         cluster.await_each("holding")

@@ -38,10 +38,7 @@ class Group:
     @contextlib.contextmanager
     def running(self):
         try:
-            for member in self.members:
-                member.launch()
-            for member in self.members:
-                member.wait_ready()
+            servers.start_all(self.members)
             self._pids = [member.pid for member in self.members]
             self.neighbour = Neighbour(self.members[-1].port)
             yield self
@@ -214,10 +211,7 @@ def survived(group):
     group.neighbour.end()
     for member in group.members:
         member.kill()
-    for member in group.members:
-        member.launch()
-    for member in group.members:
-        member.wait_ready()
+    servers.start_all(group.members)
     group._pids = [member.pid for member in group.members]
     client = group.client()
     client.must(zkwire.sync("/"))

@@ -58,10 +58,7 @@ class Group:
 
     def __enter__(self):
         try:
-            for member in self.members:
-                member.launch()
-            for member in self.members:
-                member.wait_ready()
+            servers.start_all(self.members)
             self.first, self.second = fill(self.members[0])
             return self
         except BaseException:

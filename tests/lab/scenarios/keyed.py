@@ -11,18 +11,9 @@ from lab.membership import DEADLINE
 class Silo(membership.Silo):
     """A member; what a start is given replaces what the group has."""
 
-    def own(self):
-        members = ",".join(silo.member for silo in self.group.silos.values())
-        return [f"Coord:ReplicaId={self.number}", f"Coord:Members={members}"]
-
     def start(self, *settings):
-        given = dict(setting.split("=", 1) for setting in (*self.own(), *self.group.settings, *settings))
-        command = ["./coord", "up", "--port", str(self.port), "--data", str(self.data)]
-        for name, value in given.items():
-            command += ["--set", f"{name}={value}"]
-        with open(self.log, "ab") as log:
-            self.process = subprocess.Popen(
-                command, cwd=servers.REPOSITORY, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        given = dict(setting.split("=", 1) for setting in (*self.identity(), *self.group.settings, *settings))
+        self.launch(*(f"{name}={value}" for name, value in given.items()))
 
 
 class Keyed(membership.Group):

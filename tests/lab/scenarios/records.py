@@ -71,16 +71,18 @@ def next_entry(server):
 
 
 @contextlib.contextmanager
-def unpacked(archive):
+def unpacked(archive, part=""):
+    """The whole archive, or one part and the JSON files beside it."""
     with tempfile.TemporaryDirectory() as folder, tarfile.open(archive) as files:
-        files.extractall(folder)
+        files.extractall(folder, (file for file in files if file.name.startswith(part) or file.name.endswith(".json")
+                                  and "/" not in file.name))
         yield Path(folder), json.loads((Path(folder) / "tree.json").read_text())
 
 
 def stored(part):
     """For each release that could store this part: its name, the part, and the tree that it holds."""
     for archive in sorted(RELEASED.glob("*.tar.gz")):
-        with unpacked(archive) as (folder, tree):
+        with unpacked(archive, part) as (folder, tree):
             if (folder / part).exists():
                 yield archive.name.split(".")[0], folder / part, tree
 

@@ -5,15 +5,13 @@ import contextlib
 import itertools
 import os
 import signal
-import subprocess
-import threading
 import time
 import urllib.error
 import urllib.request
 import uuid
 from pathlib import Path
 
-from lab import servers, suite, zkwire
+from lab import applications, servers, suite
 from lab.zkwire import HOST
 
 PROGRAM = Path(os.environ.get("COORD_STORE_PROGRAM")
@@ -24,7 +22,7 @@ LOGS = servers.REPOSITORY / "artifacts/chaos/stores"
 Fact = collections.namedtuple("Fact", "silo kind name begun ended value token")
 
 
-class Silo:
+class Silo(applications.Process):
     """One process. What it prints goes to its log, and its facts to a list."""
 
     def __init__(self, name, port, arguments, facts):
@@ -35,22 +33,19 @@ class Silo:
         self.last = {}
         arguments = arguments | {"silo": name, "address": HOST, "port": port, "healthPort": self.health_port,
                                  "clientPort": self.client_port}
-        self.process = subprocess.Popen(
-            ["dotnet", PROGRAM, *(f"{key}={value}" for key, value in arguments.items())], stdin=subprocess.DEVNULL,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
-        self._reader = threading.Thread(target=self._read, args=[facts], daemon=True)
-        self._reader.start()
+        self._facts = facts
+        super().__init__("dotnet", PROGRAM, *(f"{key}={value}" for key, value in arguments.items()))
 
-    def _read(self, facts):
-        with open(self.log, "a", buffering=1) as log:
-            for line in self.process.stdout:
-                if line.startswith("fact ") and line.endswith("\n"):
-                    _, kind, begun, ended, name, value, token = line.split()
-                    fact = Fact(self, kind, name, int(begun), int(ended), int(value), int(token))
-                    self.last[name if kind == "grain-state" else kind] = fact
-                    facts.append(fact)
-                else:
-                    log.write(f"{time.strftime('%H:%M:%S')}.{time.time_ns() // 10 ** 6 % 1000:03} {line}")
+    def hear(self, line):
+        # A kill may cut the last line short, even within its last number.
+        if line.startswith("fact ") and line.endswith("\n"):
+            _, kind, begun, ended, name, value, token = line.split()
+            fact = Fact(self, kind, name, int(begun), int(ended), int(value), int(token))
+            self.last[name if kind == "grain-state" else kind] = fact
+            self._facts.append(fact)
+        else:
+            with open(self.log, "a") as log:
+                log.write(f"{time.strftime('%H:%M:%S')}.{time.time_ns() // 10 ** 6 % 1000:03} {line}")
 
     def __repr__(self):
         return self.name
@@ -67,11 +62,6 @@ class Silo:
             return False, refusal.read().decode()
         except OSError as failure:
             return False, str(failure)
-
-    def wait(self):
-        code = self.process.wait(zkwire.DEADLINE)
-        self._reader.join()
-        return code
 
 
 class Service:
@@ -112,7 +102,7 @@ class Service:
     def _end(self, silos, how):
         for silo in silos:
             silo.process.send_signal(how)
-        codes = [silo.wait() for silo in silos]
+        codes = [silo.await_end() for silo in silos]
         self.silos = [silo for silo in self.silos if silo not in silos]
         return codes
 

@@ -52,10 +52,7 @@ internal static class Work
     }
 }
 
-// The step of the changelog: the newer program names the class as Orleans has named it before.
-#if !PREVIOUS
 [GrainType("counter")]
-#endif
 public sealed class Counter : SingletonGrain<Terms>
 {
     protected override async Task RunAsync(CoordHandle hold, CancellationToken lost)

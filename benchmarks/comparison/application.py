@@ -1,36 +1,25 @@
 """The silos of an application, with the log on their disks or in PostgreSQL. They take commands on their input."""
+# mypy: allow-untyped-calls
 
-import base64
 import contextlib
 import os
-import socket
-import subprocess
-import sys
-import time
 from pathlib import Path
 
-from comparison import servers
-from comparison.others import Postgres
+from lab import applications, databases, servers, suite
 
-TABLES = servers.REPOSITORY / "tests/lab/orleans_storage.sql"
 SILOS = 3
 
 
-class Process:
+class Process(applications.Answering):
     """A benchmark's program. It answers each line with a number."""
 
     def __init__(self, ends: contextlib.ExitStack, program: list[str], arguments: list[str]) -> None:
-        self.ends, self.program, self.arguments = ends, program, arguments
-        self.start()
-
-    def start(self) -> None:
-        self.process = spawn(self.ends, [*self.program, *self.arguments])
-
-    def tell(self, line: str) -> None:
-        print(line, file=self.process.stdin, flush=True)
+        self.arguments = arguments
+        super().__init__(*program, *arguments)
+        ends.enter_context(self)
 
     def answer(self) -> float:
-        return float(read_line(self.process))
+        return float(self.read_line())
 
     def ask(self, line: str) -> float:
         self.tell(line)
@@ -39,68 +28,62 @@ class Process:
     def leads(self) -> bool:
         if self.arguments[0] == "store":
             return self.ask("owns") == 1
-        return "Mode: leader" in srvr(f"127.0.0.1:{self.arguments[-1]}")
+        return bool(servers.mode_at(int(self.arguments[-1])) == "leader")
+
+
+class Postgres(databases.Postgres):
+    """PostgreSQL with its default settings, in a folder on the disk that is measured."""
+
+    tuning = ""
+
+    def __init__(self, folder: str, script: str | None = None) -> None:
+        super().__init__(script)
+        self.parent = folder
+        # PostgreSQL runs as a user of its own.
+        os.chmod(folder, 0o755)
+
+    def start(self) -> None:
+        # Otherwise the new database's files would reach the disk during the measurement.
+        os.sync()
+        super().start()
 
 
 def srvr(address: str) -> str:
-    host, port = address.split(":")
-    with socket.create_connection((host, int(port))) as connection:
-        connection.sendall(b"srvr")
-        return connection.makefile().read()
-
-
-def spawn(ends: contextlib.ExitStack, command: list[str]) -> subprocess.Popen[str]:
-    process = ends.enter_context(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True))
-    ends.callback(process.kill)
-    return process
-
-
-def read_line(process: subprocess.Popen[str]) -> str:
-    assert process.stdout is not None
-    return process.stdout.readline() or sys.exit(f"{Path(sys.argv[0]).name}: {process.args!r} has ended")
+    return str(servers.four_letter_word(int(address.rpartition(":")[2]), "srvr"))
 
 
 def free_port() -> str:
-    return str(servers.free_port())  # type: ignore[no-untyped-call]
-
-
-def psql(database: Postgres, option: str) -> str:
-    return subprocess.run(["psql", "--host=127.0.0.1", f"--port={database.port}", "--username=postgres", "--quiet",
-                           "--tuples-only", "--set=ON_ERROR_STOP=1", option],
-                          check=True, text=True, stdout=subprocess.PIPE).stdout
+    return str(servers.free_port())
 
 
 def start_database(ends: contextlib.ExitStack, folder: str) -> tuple[Postgres, str]:
     """PostgreSQL with Orleans' tables, and its connection string."""
-    database = Postgres(Path(folder))  # type: ignore[no-untyped-call]
-    ends.callback(database.stop)
-    database.start()  # type: ignore[no-untyped-call]
-    psql(database, f"--file={TABLES}")
-    return database, database.address()  # type: ignore[no-untyped-call]
+    database = ends.enter_context(Postgres(folder))
+    return database, database.connection
 
 
 def start_redis(ends: contextlib.ExitStack) -> str:
     """Redis has only Orleans' membership. Returns its address."""
-    port = free_port()
-    redis = spawn(ends, ["redis-server", "--port", port, "--bind", "127.0.0.1", "--save", ""])
-    while "Ready to accept" not in read_line(redis):
-        pass
-    return f"127.0.0.1:{port}"
+    return str(ends.enter_context(databases.Redis(["--save", ""])).connection)
+
+
+def members_of(folder: str) -> list[list[str]]:
+    """For each silo with UseCoordCluster: the list of members, the key, its own address, and its folder."""
+    key = servers.new_key(Path(folder, "cluster.key")).read_text()
+    members = [f"{servers.HOST}:{free_port()}" for _ in range(SILOS)]
+    return [[",".join(members), key, member, f"{folder}/{number}"] for number, member in enumerate(members)]
 
 
 def start_members(ends: contextlib.ExitStack, program: list[str], folder: str) -> list[Process]:
     """Silos with UseCoordCluster. The last argument of each is its client port."""
-    key = base64.b64encode(os.urandom(32)).decode()
-    members = [f"127.0.0.1:{free_port()}" for _ in range(SILOS)]
-    return [Process(ends, program, ["cluster", ",".join(members), key, member, f"{folder}/{n}", free_port()])
-            for n, member in enumerate(members)]
+    return [Process(ends, program, ["cluster", *own, free_port()]) for own in members_of(folder)]
 
 
 def roles(silos: list[Process]) -> tuple[Process, Process]:
     """The silo that owns the log or leads, and another."""
-    deadline = time.monotonic() + 180
-    while len(leaders := [silo for silo in silos if silo.leads()]) != 1:
-        if time.monotonic() > deadline:
-            sys.exit(f"{Path(sys.argv[0]).name}: {len(leaders)} silos lead")
-        time.sleep(0.2)
-    return leaders[0], next(silo for silo in silos if silo is not leaders[0])
+    def only_leader() -> Process | None:
+        leaders = [silo for silo in silos if silo.leads()]
+        return leaders[0] if len(leaders) == 1 else None
+
+    leader = suite.eventually(only_leader, "exactly one silo to lead")
+    return leader, next(silo for silo in silos if silo is not leader)

@@ -1,19 +1,16 @@
-"""Other servers beside ZooKeeper and ours: PostgreSQL, etcd, and a group of DotNext's Raft."""
+"""Other servers beside ZooKeeper and ours: etcd, and a group of DotNext's Raft."""
 
 import base64
 import json
 import os
-import shutil
-import socket
 import struct
 import subprocess
-import time
 import urllib.request
 from pathlib import Path
 
 from comparison import load, servers
+from lab import servers as lab
 
-START_SECONDS = 60
 VALUE = os.urandom(100)
 RAFT = load.GENERATOR.parent / "Orleans.Coord.RaftPeer"
 
@@ -21,50 +18,7 @@ RAFT = load.GENERATOR.parent / "Orleans.Coord.RaftPeer"
 class Other(servers.Server):
     """A server that does not speak ZooKeeper's protocol: it serves when its port answers."""
 
-    def pid(self):
-        return self._process.pid
-
-    def wait_until_ready(self):
-        deadline = time.monotonic() + START_SECONDS
-        while not self.answers():
-            if self._process.poll() is not None or time.monotonic() > deadline:
-                raise RuntimeError(f"{self.name} does not start:\n{self.output.read_text(errors='replace')[-2000:]}")
-            time.sleep(0.05)
-
-    def answers(self):
-        with socket.socket() as client:
-            return client.connect_ex(("127.0.0.1", self.port)) == 0
-
-
-class Postgres(Other):
-    name = "postgres"
-
-    def __init__(self, directory):
-        super().__init__(directory)
-        self.bin = sorted(Path("/usr/lib/postgresql").glob("*/bin"))[-1]
-        # PostgreSQL refuses to run as root.
-        self.user = ["runuser", "-u", "postgres", "--"] if os.geteuid() == 0 else []
-        if self.user:
-            os.chmod(directory, 0o755)
-            shutil.chown(self.data, "postgres")
-        subprocess.run(
-            [*self.user, str(self.bin / "initdb"), "-D", str(self.data), "-A", "trust", "-U", "postgres"],
-            cwd="/", check=True, stdout=subprocess.DEVNULL)
-
-    def command(self):
-        return [*self.user, str(self.bin / "postgres"), "-D", str(self.data), "-p", str(self.port),
-                "-h", "127.0.0.1", "-k", ""]
-
-    def pid(self):
-        return int((self.data / "postmaster.pid").read_text().split()[0])
-
-    def cpu_seconds(self):
-        """With the children that have ended: there is one for each connection."""
-        fields = Path(f"/proc/{self.pid()}/stat").read_text().rpartition(")")[2].split()
-        return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
-
-    def address(self):
-        return f"Host=127.0.0.1;Port={self.port};Username=postgres;Database=postgres"
+    _serves = lab.Daemon._serves
 
 
 class Etcd(Other):
@@ -75,12 +29,13 @@ class Etcd(Other):
         self.peer = f"http://127.0.0.1:{servers.free_port()}"
         self.members = [self]
 
-    def command(self):
+    def _command(self):
         return ["etcd", "--name", str(self.port), "--data-dir", str(self.data), "--log-level", "error",
-                "--listen-client-urls", self.address(), "--advertise-client-urls", self.address(),
+                "--listen-client-urls", self.address, "--advertise-client-urls", self.address,
                 "--listen-peer-urls", self.peer, "--initial-advertise-peer-urls", self.peer,
                 "--initial-cluster", ",".join(f"{member.port}={member.peer}" for member in self.members)]
 
+    @property
     def address(self):
         return f"http://127.0.0.1:{self.port}"
 
@@ -119,7 +74,7 @@ class EtcdEnsemble(Members):
     def revision(self, operation="range", **fields):
         """The number of writes so far, by a request to the gateway that turns JSON into gRPC."""
         body = json.dumps({name: base64.b64encode(value).decode() for name, value in fields.items()} or {"key": "AA=="})
-        with urllib.request.urlopen(f"{self._members[0].address()}/v3/kv/{operation}", body.encode()) as reply:
+        with urllib.request.urlopen(f"{self._members[0].address}/v3/kv/{operation}", body.encode()) as reply:
             return int(json.load(reply)["header"]["revision"])
 
     def measure(self, wanted, seconds):
@@ -134,7 +89,7 @@ class EtcdEnsemble(Members):
                 runs.append((log, subprocess.Popen(
                     ["h2load", "-c", str(connections), "-m", str(wanted.depth), "-D", f"{seconds * 1000:.0f}ms",
                      "-d", str(body), "--log-file", str(log), "-H", "content-type: application/grpc",
-                     "-H", "te: trailers", f"{member.address()}/etcdserverpb.KV/{method}"],
+                     "-H", "te: trailers", f"{member.address}/etcdserverpb.KV/{method}"],
                     stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)))
         times = []
         for log, run in runs:
@@ -159,19 +114,15 @@ class DotNext(Other):
 
     name = "dotnext"
 
-    def command(self):
+    def _command(self):
         ports = ",".join(str(member.port) for member in self.members)
         return [str(RAFT / "bin" / "Release" / "net11.0" / RAFT.name), str(self.data), str(self.port), ports]
 
-    def spawn(self):
-        with self.output.open("ab") as output:
-            self._process = subprocess.Popen(
-                self.command(), stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=output, text=True,
-                process_group=0)
+    def _options(self):
+        return super()._options() | {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "text": True}
 
-    def wait_until_ready(self):
-        if self.answer() != "ready":
-            raise RuntimeError(f"{self.name} does not start:\n{self.output.read_text(errors='replace')[-2000:]}")
+    def _serves(self):
+        return self.answer() == "ready"
 
     def ask(self, line):
         self._process.stdin.write(line + "\n")

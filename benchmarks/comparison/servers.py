@@ -1,22 +1,19 @@
-"""The servers that are compared: how each is started, found, loaded, killed and cleaned up."""
+"""The servers that are compared: the command of each, and how it is loaded and measured. The lab runs them."""
 
-import base64
 import contextlib
 import os
 import re
 import shlex
 import shutil
-import signal
-import socket
 import subprocess
 from pathlib import Path
 
 from comparison import load, probe
+from lab import servers as lab
+from lab.servers import free_port
 
-REPOSITORY = Path(__file__).resolve().parents[2]
 ZOOKEEPER_JAR = Path("/usr/share/java/zookeeper.jar")
 ZOOKEEPER_CONF = Path("/etc/zookeeper/conf")
-STOP_SECONDS = 20
 
 
 def zookeeper_is_installed():
@@ -52,34 +49,22 @@ def silo_command(template, port, data):
     return shlex.split(template.format(port=port, data=data))
 
 
-class Server:
+class Server(lab.Daemon):
     """A server process with its own directory and port; subclasses know its commands."""
 
     name = ""
     operations = ("get", "set")
 
     def __init__(self, directory):
-        self.home = Path(directory) / self.name
-        self.data = self.home / "data"
-        self.data.mkdir(parents=True)
-        self.output = self.home / "output.log"
-        self.port = free_port()
-        self._process = None
-
-    def command(self):
-        raise NotImplementedError
-
-    def pid(self):
-        """The process that serves, which need not be the one that was started."""
-        raise NotImplementedError
+        super().__init__(Path(directory) / self.name)
 
     def pids(self):
         """All processes that serve."""
-        return [self.pid()]
+        return [self.pid]
 
     def addresses(self):
         """Where clients connect."""
-        return [f"127.0.0.1:{self.port}"]
+        return [self.address]
 
     def cpu_seconds(self):
         """User and system time of all processes that serve, so far."""
@@ -92,21 +77,13 @@ class Server:
                 with contextlib.suppress(ProcessLookupError):
                     os.sched_setaffinity(int(thread), [core])
 
-    def spawn(self):
-        """Starts the process without waiting for it to serve."""
+    def _options(self):
         # A process group of its own keeps Ctrl-C from reaching the server before its time. Not a session: the kernel
         # schedules sessions against each other, and that splits the generator's bursts and inflates its CPU.
-        with self.output.open("ab") as output:
-            self._process = subprocess.Popen(
-                self.command(), cwd=REPOSITORY, stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                process_group=0)
+        return {"process_group": 0}
 
-    def start(self):
-        self.spawn()
-        self.wait_until_ready()
-
-    def wait_until_ready(self):
-        self.wait_for_read("/")
+    def _serves(self):
+        return probe.can_read(self.port, "/")
 
     def measure(self, wanted, seconds, *arguments):
         """Operations per second, latency and CPU under a load of `load.LOADS`."""
@@ -118,12 +95,12 @@ class Server:
         load.generate(
             self, "mix", "--connections", 16, "--depth", 32, "--read-percent", 50, "--seconds", seconds)
 
-    def wait_for_read(self, path, port=None):
+    def wait_for_read(self, path):
+        """The seconds until it answers a read of the path."""
         try:
-            return probe.wait_for_read(port or self.port, path, lambda: self._process.poll() is None)
+            return probe.wait_for_read(self.port, path, lambda: self.running)
         except RuntimeError as error:
-            tail = "\n".join(self.output.read_text(errors="replace").splitlines()[-15:])
-            raise RuntimeError(f"{self.name}: {error}; its output ended:\n{tail}") from error
+            raise RuntimeError(f"{self.name}: {error}; its output ended:\n{self.log_tail()}") from error
 
     def bytes_between(self):
         """What the members have sent each other so far, without the headers of TCP."""
@@ -139,22 +116,9 @@ class Server:
         """Resident bytes of all processes that serve, now and at their highest."""
         return tuple(map(sum, zip(*map(_resident_bytes, self.pids()))))
 
-    def kill(self):
-        """As a power cut would: kill -9 of the serving process."""
-        os.kill(self.pid(), signal.SIGKILL)
-        self._await_end()
-
     def stop(self):
-        if self._process is not None and self._process.poll() is None:
-            self._process.terminate()
-            self._await_end()
-
-    def _await_end(self):
-        try:
-            self._process.wait(STOP_SECONDS)
-        except subprocess.TimeoutExpired:
-            self._process.kill()
-            self._process.wait()
+        if self.running:
+            super().stop()
 
 
 class ZooKeeper(Server):
@@ -162,14 +126,11 @@ class ZooKeeper(Server):
 
     def __init__(self, directory):
         super().__init__(directory)
-        self._config = self.home / "zoo.cfg"
+        self._config = self.folder / "zoo.cfg"
         self._config.write_text(zookeeper_config(self.port, self.data))
 
-    def command(self):
-        return zookeeper_command(self.home, self._config)
-
-    def pid(self):
-        return self._process.pid
+    def _command(self):
+        return zookeeper_command(self.folder, self._config)
 
     def join(self, number, lines):
         """Makes it a member of an ensemble, before its first start."""
@@ -185,21 +146,21 @@ class Ensemble(Server):
         self._members = members
 
     def start(self):
-        for member in self._members:
-            member.spawn()
-        for member in self._members:
-            member.wait_until_ready()
+        lab.start_all(self._members)
 
     def stop(self):
         for member in self._members:
             member.stop()
+
+    def destroy(self):
+        self.stop()
 
     def kill(self) -> None:
         for member in self._members:
             member.kill()
 
     def pids(self):
-        return [member.pid() for member in self._members]
+        return [member.pid for member in self._members]
 
     def addresses(self):
         return [address for member in self._members for address in member.addresses()]
@@ -225,13 +186,13 @@ class Silo(Server):
         self.name = name
         super().__init__(directory)
         self._template = template
-        # `./coord up` alone may run a quick build, which starts more slowly than what ships.
         if template.startswith("./coord "):
-            subprocess.run(["./coord", "build"], cwd=REPOSITORY, check=True)
+            lab.build_silo()
 
-    def command(self):
+    def _command(self):
         return silo_command(self._template, self.port, self.data)
 
+    @property
     def pid(self):
         return int((self.data / "silo.pid").read_text())
 
@@ -240,17 +201,15 @@ class SiloEnsemble(Ensemble):
     """The silos of one cluster, each started with the README's line."""
 
     def __init__(self, directory, template, nodes, name="ours"):
-        self.home = self.data = Path(directory) / name
+        self.folder = self.data = Path(directory) / name
         self.data.mkdir(parents=True)
-        key = Path(directory) / f"{name}.key"
-        key.touch(0o600)
-        key.write_bytes(base64.b64encode(os.urandom(32)))
+        key = lab.new_key(Path(directory) / f"{name}.key")
         addresses = [f"127.0.0.1:{free_port()}" for _ in range(nodes)]
         command = f"{template} --cluster {','.join(addresses)} --key {key} --address"
-        super().__init__([Silo(self.home, f"{command} {address}", str(number))
+        super().__init__([Silo(self.folder, f"{command} {address}", str(number))
                           for number, address in enumerate(addresses, 1)])
         self.name = name
-        self.port = _free_ports(nodes)
+        self.port = free_port(nodes)
         for offset, member in enumerate(self._members):
             member.port = self.port + offset
 
@@ -272,29 +231,4 @@ def _resident_bytes(pid):
 
 def cpu_seconds(pids: list[int]) -> float:
     """User and system time of these processes, so far."""
-    return sum(_cpu_ticks(pid) for pid in pids) / os.sysconf("SC_CLK_TCK")
-
-
-def _cpu_ticks(pid):
-    # After the name, which may hold anything, come the state and then numbers: user and system time are 12th and 13th.
-    fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
-    return int(fields[11]) + int(fields[12])
-
-
-def _free_ports(count):
-    """The first of so many free ports in a row."""
-    while True:
-        first = free_port()
-        try:
-            for port in range(first, first + count):
-                with socket.socket() as listener:
-                    listener.bind(("127.0.0.1", port))
-            return first
-        except (OSError, OverflowError):
-            continue
-
-
-def free_port():
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        return listener.getsockname()[1]
+    return sum(map(lab.cpu_seconds, pids))

@@ -82,7 +82,13 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
         settings = settings with { FeatureLevel = note.Level };
         Silo = await OnOwnThread(() => RunningSilo.Open(
             settings, links: null, loggers, storage, new() { IsEmbedded = true, OwnerClock = clock }));
-        Silo.Replica.Pump.Inspect(static replica => replica.Reachable(true));
+        Silo.Replica.Pump.Inspect(replica =>
+        {
+            // A log in a store records no founding. By this line, clients tell the applications of one database apart.
+            replica.Machine.ReadRules =
+                replica.Machine.ReadRules with { About = $"cluster {Uri.EscapeDataString(note.Cluster)}\n" };
+            replica.Reachable(true);
+        });
         return await Task.WhenAny(Silo.Replica.Pump.Serving, Failure).WaitAsync(stop) == Failure
             ? throw await Failure
             : true;

@@ -14,5 +14,5 @@ public sealed record ReadRules
     public bool HasTtl { get; init; }
 
     /// <summary>Further lines of <c>/zookeeper/coord</c>, with which the host says whose tree this is.</summary>
-    internal string About { get; init; } = "";
+    public string About { get; init; } = "";
 }

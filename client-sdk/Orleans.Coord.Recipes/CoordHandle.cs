@@ -1,3 +1,5 @@
+using System.Data.Common;
+
 namespace Orleans.Coord.Recipes;
 
 /// <summary>
@@ -8,8 +10,9 @@ namespace Orleans.Coord.Recipes;
 /// <para>
 /// It can be lost earlier: with the session, or if somebody else deletes the znode. Treat <see cref="HandleLostToken"/>
 /// as an order to stop. A process that is paused between checking the token and writing cannot know that it has lost
-/// it. So let the write itself be refused: use <see cref="CreateGuardedTransaction"/> for data in the same tree, and
-/// <see cref="FencingToken"/> for any other store.
+/// it. So let the write itself be refused: use <see cref="CreateGuardedTransaction"/> for data in the same tree,
+/// <see cref="BeginTransactionAsync(DbConnection, CancellationToken)"/> for PostgreSQL, and <see cref="FencingToken"/>
+/// for any other store.
 /// </para>
 /// <para>
 /// Not re-entrant: a second acquire by the same client waits until the first is released.
@@ -57,6 +60,27 @@ public abstract class CoordHandle : IAsyncDisposable
     /// operations have results from position 1 on. A refusal at position 0 means that it is no longer held.
     /// </summary>
     public abstract CoordTransaction CreateGuardedTransaction();
+
+    /// <summary>
+    /// Begins a fenced transaction in PostgreSQL. It never commits after a later holder's fenced transaction has begun,
+    /// and it sees all that earlier holders have committed in theirs. Losing the handle aborts it. Only what is read
+    /// and written inside fenced transactions is protected.
+    /// </summary>
+    /// <param name="connection">An <c>NpgsqlConnection</c>. If it is closed, it is opened, and stays open.</param>
+    /// <param name="options">The options; null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the call, which may wait for an earlier holder's transaction.</param>
+    /// <returns>The connection's own transaction. You commit and dispose it.</returns>
+    /// <exception cref="NotHeldException">The handle was lost or released.</exception>
+    /// <exception cref="NotSupportedException">The handle does not exclude other holders, or the connection cannot be
+    /// fenced. The message says why.</exception>
+    public virtual Task<DbTransaction> BeginTransactionAsync(
+        DbConnection connection, FencedTransactionOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not override {nameof(BeginTransactionAsync)}");
+
+    /// <inheritdoc cref="BeginTransactionAsync(DbConnection, FencedTransactionOptions, CancellationToken)"/>
+    public Task<DbTransaction> BeginTransactionAsync(DbConnection connection, CancellationToken cancellationToken) =>
+        BeginTransactionAsync(connection, null, cancellationToken);
 
     /// <summary>
     /// Releases it. Afterwards the znode is gone, or the session is lost and the server deletes it. With

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -28,6 +29,7 @@ public sealed class CoordLease
 
     private readonly Sessions _sessions;
     private readonly string _holder;
+    private volatile FencedGrant? _fenced;
 
     /// <summary>Prepares a lease. Sends nothing yet.</summary>
     /// <param name="client">The session to read and write with.</param>
@@ -111,6 +113,42 @@ public sealed class CoordLease
     public Task<LeaseGrant?> GetAsync(CancellationToken cancellationToken = default) => RunAsync(
         async (client, token) => (await ReadAsync(client, token).ConfigureAwait(false))?.Grant, cancellationToken);
 
+    /// <summary>
+    /// Begins a fenced transaction in PostgreSQL. It never commits after a later owner's fenced transaction has begun,
+    /// and it sees all that earlier owners have committed in theirs. An expired lease that nobody has taken still
+    /// counts. Only what is read and written inside fenced transactions is protected.
+    /// </summary>
+    /// <param name="fencingToken">The token of the grant.</param>
+    /// <param name="connection">An <c>NpgsqlConnection</c>. If it is closed, it is opened, and stays open.</param>
+    /// <param name="options">The options; null for the defaults.</param>
+    /// <param name="cancellationToken">Cancels the call, which may wait for an earlier owner's transaction.</param>
+    /// <returns>The connection's own transaction. You commit and dispose it.</returns>
+    /// <exception cref="NotHeldException">The lease was released, or granted again.</exception>
+    /// <exception cref="NotSupportedException">The connection cannot be fenced. The message says why.</exception>
+    /// <exception cref="CoordTimeoutException">No server answers.</exception>
+    public async Task<DbTransaction> BeginTransactionAsync(
+        long fencingToken, DbConnection connection, FencedTransactionOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        if (_fenced is not { } grant || grant.Token != fencingToken)
+        {
+            _fenced = grant = await RunAsync(
+                (client, token) => FenceAsync(client, fencingToken, token), cancellationToken).ConfigureAwait(false);
+        }
+
+        return await grant.Fence.BeginAsync(connection, options, ConfirmAsync, cancellationToken).ConfigureAwait(false);
+
+        Task<bool> ConfirmAsync() => _sessions.RunAsync(
+            Path,
+            (client, token) => Fence.PassesAsync(client, () => client.CreateTransaction().Check(grant.Mark), token),
+            cancellationToken);
+    }
+
+    /// <inheritdoc cref="BeginTransactionAsync(long, DbConnection, FencedTransactionOptions, CancellationToken)"/>
+    public Task<DbTransaction> BeginTransactionAsync(
+        long fencingToken, DbConnection connection, CancellationToken cancellationToken) =>
+        BeginTransactionAsync(fencingToken, connection, null, cancellationToken);
+
     // The number of the leader whose writes the server has applied last; 0 if it does not tell.
     private static async Task<long> TermAsync(ICoordClient client, CancellationToken cancellationToken) =>
         client is CoordClient own ? await own.GetTermAsync(cancellationToken).ConfigureAwait(false) : 0;
@@ -183,6 +221,18 @@ public sealed class CoordLease
             : null;
     }
 
+    private async Task<FencedGrant> FenceAsync(ICoordClient client, long token, CancellationToken cancellationToken)
+    {
+        if (await ReadAsync(client, cancellationToken).ConfigureAwait(false) is not { } held
+            || held.Stat.Czxid != token)
+        {
+            throw new NotHeldException(Path);
+        }
+
+        Fence fence = await Fence.OfLeaseAsync(client, Path, token, cancellationToken).ConfigureAwait(false);
+        return new(token, MarkOf(held.Record), fence);
+    }
+
     // Only a write tells the servers' time. The term is read before the renewal and after this write. If it is the
     // same, one leader has stamped both. Otherwise the lease lasts as much longer as two leaders' clocks can differ.
     // Returns null if the grant is gone.
@@ -231,6 +281,8 @@ public sealed class CoordLease
     }
 
     private string MarkOf(LeaseRecord record) => Paths.Join(Path, record.Id);
+
+    private sealed record FencedGrant(long Token, string Mark, Fence Fence);
 
     private sealed record Held(LeaseRecord Record, Stat Stat)
     {

@@ -1,3 +1,5 @@
+using System.Data.Common;
+
 namespace Orleans.Coord.Recipes;
 
 /// <summary>Several locks held together. Disposing the handle releases them.</summary>
@@ -32,6 +34,18 @@ public abstract class CoordMultiHandle : IAsyncDisposable
     /// own operations.
     /// </summary>
     public abstract CoordTransaction CreateGuardedTransaction();
+
+    /// <summary>Begins a transaction in PostgreSQL that each of the locks fences.</summary>
+    /// <inheritdoc
+    ///     cref="CoordHandle.BeginTransactionAsync(DbConnection, FencedTransactionOptions, CancellationToken)"/>
+    public virtual Task<DbTransaction> BeginTransactionAsync(
+        DbConnection connection, FencedTransactionOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType().Name} does not override {nameof(BeginTransactionAsync)}");
+
+    /// <inheritdoc cref="BeginTransactionAsync(DbConnection, FencedTransactionOptions, CancellationToken)"/>
+    public Task<DbTransaction> BeginTransactionAsync(DbConnection connection, CancellationToken cancellationToken) =>
+        BeginTransactionAsync(connection, null, cancellationToken);
 
     /// <summary>Releases all locks.</summary>
     public abstract ValueTask DisposeAsync();

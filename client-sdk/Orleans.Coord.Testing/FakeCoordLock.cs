@@ -1,3 +1,5 @@
+using System.Data;
+using System.Data.Common;
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Orleans.Coord.Recipes;
@@ -79,6 +81,26 @@ public sealed class FakeCoordLock(string path = "/fake") : ICoordLock
         public override bool IsHeld => Volatile.Read(ref _ended) == 0;
 
         public override CoordTransaction CreateGuardedTransaction() => new FakeTransaction(this);
+
+        // An ordinary transaction, so that a test can use any database.
+        public override async Task<DbTransaction> BeginTransactionAsync(
+            DbConnection connection, FencedTransactionOptions? options = null,
+            CancellationToken cancellationToken = default)
+        {
+            ArgumentNullException.ThrowIfNull(connection);
+            if (!IsHeld)
+            {
+                throw new NotHeldException(owner.Path);
+            }
+
+            if (connection.State != ConnectionState.Open)
+            {
+                await connection.OpenAsync(cancellationToken).ConfigureAwait(false);
+            }
+
+            IsolationLevel level = options?.IsolationLevel ?? IsolationLevel.Unspecified;
+            return await connection.BeginTransactionAsync(level, cancellationToken).ConfigureAwait(false);
+        }
 
         public override ValueTask DisposeAsync()
         {

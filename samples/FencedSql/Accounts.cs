@@ -2,7 +2,7 @@ using Microsoft.Data.Sqlite;
 
 /// <summary>
 /// Rows that remember the highest fencing token that they have seen. The check and the write are one statement, so
-/// nothing can come between them. The same statements work in PostgreSQL.
+/// nothing can come between them.
 /// </summary>
 internal sealed class Accounts(SqliteConnection database)
 {

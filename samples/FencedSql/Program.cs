@@ -1,4 +1,5 @@
-// A SQL database refuses the write of a holder that has lost its lock. In two shells:
+// A store other than PostgreSQL, here SQLite, refuses the write of a holder that has lost its lock. For PostgreSQL,
+// call BeginTransactionAsync on the handle instead, as samples/OrderShop does. In two shells:
 //
 //     ./coord up
 //     dotnet run --project samples/FencedSql -- 127.0.0.1:2181

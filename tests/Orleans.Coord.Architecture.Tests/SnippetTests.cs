@@ -14,6 +14,7 @@ public sealed class SnippetTests
     {
         int examples = CheckExamples(
             $"docs/recipes/{page}",
+            "samples/RecipeBook/FencedBook.cs",
             "samples/RecipeBook/RecipeBook.cs",
             "tests/Orleans.Coord.Clustering.Tests/RecipeExamples.cs");
         Assert.True(examples > 0 || page == "README.md", $"{page} has no example");

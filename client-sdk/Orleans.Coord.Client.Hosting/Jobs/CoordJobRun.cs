@@ -1,7 +1,7 @@
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>One run of a job.</summary>
-public abstract class CoordJobRun
+public abstract partial class CoordJobRun
 {
     /// <summary>For tests that replace it. The host creates its own.</summary>
     protected CoordJobRun()

@@ -81,7 +81,7 @@ internal sealed class KeyedJobRun(HostedJob job, string key, HeldZnode hold, Job
 
         // All operations of a transaction have one zxid.
         var created = new CreatedZnode(lockPath, written.Stat with { Czxid = written.Stat.Mzxid });
-        var hold = new HeldZnode(client, created) { HasSharedName = true };
+        var hold = new HeldZnode(client, created) { HasSharedName = true, ExclusivePath = lockPath };
         if (!hold.IsHeld)
         {
             // This process was paused after its claim, and another may have the key by now.

@@ -1,3 +1,5 @@
+using System.Data.Common;
+
 namespace Orleans.Coord.Recipes;
 
 /// <summary>Several locks that one session holds.</summary>
@@ -5,6 +7,8 @@ internal sealed class HeldLocks(ICoordClient client, List<CoordHandle> handles) 
 {
     private readonly Lazy<LostLink> _lost =
         new(() => new(client, [.. handles.Select(static handle => handle.HandleLostToken)]));
+
+    private volatile Fence? _fence;
 
     public override IReadOnlyList<CoordHandle> Handles => handles;
 
@@ -14,6 +18,16 @@ internal sealed class HeldLocks(ICoordClient client, List<CoordHandle> handles) 
 
     public override CoordTransaction CreateGuardedTransaction() => handles.Aggregate(
         client.CreateTransaction(), static (guarded, handle) => ((HeldZnode)handle).Guard(guarded));
+
+    public override async Task<DbTransaction> BeginTransactionAsync(
+        DbConnection connection, FencedTransactionOptions? options = null,
+        CancellationToken cancellationToken = default)
+    {
+        Fence fence =
+            _fence ??= await Fence.OfAsync([.. handles.Cast<HeldZnode>()], cancellationToken).ConfigureAwait(false);
+        return await fence.BeginAsync(connection, options, CreateGuardedTransaction, cancellationToken)
+            .ConfigureAwait(false);
+    }
 
     public override async ValueTask DisposeAsync()
     {

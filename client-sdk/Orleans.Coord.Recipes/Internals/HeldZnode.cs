@@ -1,3 +1,5 @@
+using System.Data.Common;
+
 namespace Orleans.Coord.Recipes;
 
 /// <summary>
@@ -19,6 +21,7 @@ internal sealed class HeldZnode : CoordHandle
     private int _isWatched;
     private volatile CancellationTokenSource? _released;
     private LineFront? _front;
+    private volatile Fence? _fence;
     private volatile CoordException? _refusal;
     private Task? _release;
 
@@ -43,6 +46,12 @@ internal sealed class HeldZnode : CoordHandle
 
     /// <summary>Whether another session can take its name after somebody has deleted it.</summary>
     public bool HasSharedName { get; init; }
+
+    /// <summary>
+    /// The path of the lock at which it excludes all other holders; null if it does not. That path names the fence of
+    /// its transactions in a database, so all holders of the lock must have the same, in every release.
+    /// </summary>
+    public string? ExclusivePath { get; init; }
 
     /// <summary>The watch that it had as a waiter; null for none.</summary>
     public Task<WatchEvent>? ChangedSinceWait { get; init; }
@@ -76,6 +85,20 @@ internal sealed class HeldZnode : CoordHandle
     private bool IsReleased => Volatile.Read(ref _release) is not null;
 
     public override CoordTransaction CreateGuardedTransaction() => Guard(_client.CreateTransaction());
+
+    public override Task<DbTransaction> BeginTransactionAsync(
+        DbConnection connection, FencedTransactionOptions? options = null,
+        CancellationToken cancellationToken = default) =>
+        BeginGuardedAsync(connection, options, CreateGuardedTransaction, cancellationToken);
+
+    /// <summary>Begins a fenced transaction with a guard that may check more than this znode.</summary>
+    public async Task<DbTransaction> BeginGuardedAsync(
+        DbConnection connection, FencedTransactionOptions? options, Func<CoordTransaction> guard,
+        CancellationToken cancellationToken)
+    {
+        Fence fence = _fence ??= await Fence.OfAsync([this], cancellationToken).ConfigureAwait(false);
+        return await fence.BeginAsync(connection, options, guard, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>
     /// Adds the check that this is still held. After the release it asks for a version that the znode does not have,

@@ -74,6 +74,7 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
         var held = new HeldZnode(client, turn.Own, options.ReleaseInBackground)
         {
             HasSharedName = ReusesNames,
+            ExclusivePath = part == LockPart.Read ? null : path,
             ChangedSinceWait = turn.OwnChanged,
         };
         if (HandsOver(part))

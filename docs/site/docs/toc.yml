@@ -57,6 +57,8 @@
           href: recipes/jobs.md
         - name: Lease
           href: recipes/lease.md
+        - name: Fenced transactions
+          href: recipes/fenced-transactions.md
     - name: Orleans
       href: ORLEANS.md
     - name: The log in grain storage

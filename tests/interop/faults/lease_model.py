@@ -12,14 +12,15 @@ NEEDS = ["spin", "gcc", "libc6-dev"]
 
 MODEL = servers.REPOSITORY / "tests/models/lease.pml"
 WITNESSES = MODEL.with_name("witnesses.pml")
+FENCE = MODEL.with_name("fence.pml")
 GRACE = "-DGRACE=4"
 # The bugs of the model, and whether they need the option.
 BUGS = {"PING_WITHOUT_QUORUM": False, "PING_AFTER_EXPIRY": False, "TRUST_FROM_ANSWER": False, "NO_MARGIN": False,
         "SHORT_NEW_LEASE": False, "WHOLE_GRACE": True, "ANY_GENERATION": True, "KEEP_WITHDRAWN": True}
 
 
-def search(*definitions, model=MODEL):
-    """Whether the promise holds in all states, and their number."""
+def search(*definitions, model=MODEL, violation=""):
+    """Whether the promise holds in all states, and their number. If it does not, the assertion must be this one."""
     tools.need("spin", "gcc")
     with tempfile.TemporaryDirectory() as folder:
         for command in (["spin", *definitions, "-a", model], ["gcc", "-w", "-DSAFETY", "-o", "pan", "pan.c"]):
@@ -27,6 +28,7 @@ def search(*definitions, model=MODEL):
         said = subprocess.run(["./pan", "-m1000000", "-w20"], cwd=folder, capture_output=True, text=True).stdout
     states = int(re.search(r"(\d+) states, stored", said)[1])
     if "pan:1: assertion violated" in said:
+        assert f"pan:1: assertion violated {violation}" in said, said
         return False, states
     assert "errors: 0" in said and "too small" not in said and "not completed" not in said, said
     # A model whose sessions never end would keep any promise.
@@ -79,6 +81,20 @@ def test_planted_bugs_of_witnesses():
     missed = [bug for bug in bugs if search(f"-DBUG={bug}", model=WITNESSES)[0]]
     assert "ONE_WITNESS" in bugs and not missed, missed
     return f"{len(bugs)} bugs"
+
+
+def test_fence():
+    """in fenced transactions no update is lost, and no holder commits after a later one has begun"""
+    return holds(model=FENCE)
+
+
+def test_planted_bugs_of_fence():
+    """a fenced transaction that leaves out a step, or swaps two, loses an update"""
+    *losing, last = re.findall(r"#define (\w+) \d+ +/\*", FENCE.read_text())
+    missed = [bug for bug in losing if search(f"-DBUG={bug}", model=FENCE, violation="(snapshot==balance)")[0]]
+    assert "NO_WAIT" in losing and not missed, missed
+    assert not search(f"-DBUG={last}", model=FENCE, violation="(doomed<")[0]
+    return f"{len(losing) + 1} bugs"
 
 
 def main():

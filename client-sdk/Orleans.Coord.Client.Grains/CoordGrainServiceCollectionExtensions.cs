@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection.Extensions;
-using Microsoft.Extensions.Logging;
 using Orleans.Coord.Client;
 using Orleans.Coord.Client.Grains;
 using Orleans.Coord.Grains;
@@ -16,8 +15,8 @@ public static class CoordGrainServiceCollectionExtensions
     /// You can also inject <see cref="CoordNamespaces"/>.
     /// </summary>
     /// <param name="services">The services of an Orleans client or silo.</param>
-    /// <param name="configure">Sets options, after those of earlier calls. Options that name servers have no effect.
-    /// </param>
+    /// <param name="configure">Sets options, after those of earlier calls and of
+    /// <c>Configure&lt;CoordClientOptions&gt;</c>. Options that name servers have no effect.</param>
     public static IServiceCollection AddCoordGrainClient(
         this IServiceCollection services, Action<CoordClientOptions>? configure = null)
     {
@@ -33,24 +32,20 @@ public static class CoordGrainServiceCollectionExtensions
                 services, static (gateways, connection) => gateways.WatchOutbound(connection));
         }
 
+        services.TryAddSingleton<CarriedSessions>();
+        services.TryAddEnumerable(
+            ServiceDescriptor.Singleton<ILifecycleParticipant<IClusterClientLifecycle>, CarriedSessions>(
+                static provider => provider.GetRequiredService<CarriedSessions>()));
         services.TryAddSingleton(static provider =>
         {
-            var options = new CoordClientOptions();
-            foreach (GrainClientSetup setup in provider.GetServices<GrainClientSetup>())
-            {
-                setup.Configure(options);
-            }
-
-            options.LoggerFactory ??= provider.GetService<ILoggerFactory>();
-            options.ApplicationClock = provider.GetService<TimeProvider>();
+            CoordClientOptions options = GrainClientSetup.OptionsOf(provider);
             options.Owner = provider.GetService<ISessionOwner>();
-            return new CoordDataSource(
+            var source = new CoordDataSource(
                 GrainConnection.Through(provider.GetRequiredService<IGrainFactory>(), options, provider));
+            provider.GetRequiredService<CarriedSessions>().Add(source.LeaveAsync);
+            return source;
         });
         services.AddCoordNamespaces();
         return services;
     }
 }
-
-/// <summary>Sets options of the data source. All of these run in the order of their registration.</summary>
-internal sealed record GrainClientSetup(Action<CoordClientOptions> Configure);

@@ -34,19 +34,22 @@ internal static class GrainConnection
             own.DisconnectGrace == TimeSpan.Zero || services?.GetService<ILocalSiloDetails>() is not null
                 ? null
                 : services?.GetService<GatewayConnections>();
-        own.GrainCallback = async (name, cancellationToken) =>
-            SiloOf(grains, services) is { } silo
-            && await silo.TryConnectAsync(name, cancellationToken).ConfigureAwait(false) is { } transport
-                ? transport
-                : await ConnectAsync(grains, name, gateways, cancellationToken).ConfigureAwait(false);
+        own.GrainCallback = (name, token) =>
+            ConnectAsync(grains, ServicesOf(grains, services), name, gateways, token);
         return own;
     }
 
+    /// <summary>Connects a session through a silo, to the default tree or to a namespace.</summary>
+    public static Task<Transport> ConnectAsync(IServiceProvider silo, string? name, CancellationToken cancelled) =>
+        ConnectAsync(silo.GetRequiredService<IGrainFactory>(), silo, name, gateways: null, cancelled);
+
     /// <summary>Passes a new transport's bytes through an open link, until one of the tokens is cancelled.</summary>
-    public static Transport Run(SessionLink link, params CancellationToken[] ends)
+    public static Transport Run(SessionLink link, IServiceProvider? services, params CancellationToken[] ends)
     {
+        var sessions = services?.GetService<CarriedSessions>();
         var client = new MemoryTransport();
-        _ = RunAsync();
+        Task running = RunAsync();
+        sessions?.Track(running);
         return client;
 
         async Task RunAsync()
@@ -58,6 +61,8 @@ internal static class GrainConnection
                 await link.RunAsync(NextAsync, frames => new(client.Incoming.Add(frames)), broken.Token)
                     .ConfigureAwait(false);
             }
+
+            await link.LastCalls.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
         // Returns null when the client has closed its end.
@@ -68,12 +73,19 @@ internal static class GrainConnection
         }
     }
 
-    private static IOwnSilo? SiloOf(IGrainFactory grains, IServiceProvider? services) =>
-        (_silos.TryGetValue(grains, out IServiceProvider? silo) ? silo : services)?.GetService<IOwnSilo>();
+    private static IServiceProvider? ServicesOf(IGrainFactory grains, IServiceProvider? services) =>
+        _silos.TryGetValue(grains, out IServiceProvider? silo) ? silo : services;
 
     private static async Task<Transport> ConnectAsync(
-        IGrainFactory grains, string? name, GatewayConnections? gateways, CancellationToken cancellationToken)
+        IGrainFactory grains, IServiceProvider? services, string? name, GatewayConnections? gateways,
+        CancellationToken cancellationToken)
     {
+        if (services?.GetService<IOwnSilo>() is { } silo
+            && await silo.TryConnectAsync(name, cancellationToken).ConfigureAwait(false) is { } own)
+        {
+            return own;
+        }
+
         var link = SessionLink.To(grains, name);
         try
         {
@@ -88,6 +100,6 @@ internal static class GrainConnection
         // that, although Orleans would connect again without a word. It does not know which one that is.
         KeyValuePair<string, CancellationToken>[] connections = [.. gateways?.Open.AsEnumerable() ?? []];
         link.Connections = gateways is null ? null : string.Join(' ', connections.Select(static one => one.Key));
-        return Run(link, [.. connections.Select(static one => one.Value)]);
+        return Run(link, services, [.. connections.Select(static one => one.Value)]);
     }
 }

@@ -16,7 +16,8 @@ internal sealed class CoordClientOptionsValidator(string name, string connection
             return ValidateOptionsResult.Skip;
         }
 
-        if (options is { ConnectionString: null, ConnectCallback: null })
+        // A tool that inspects the host has none of its deployment's settings, and connects to nothing.
+        if (options is { ConnectionString: null, ConnectCallback: null } && !HostTool.IsRunning)
         {
             string own = section is null ? "" : $"'{section}:ConnectionString' or ";
             return ValidateOptionsResult.Fail(

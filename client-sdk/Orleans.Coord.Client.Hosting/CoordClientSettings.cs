@@ -32,9 +32,14 @@ internal static class CoordClientSettings
             [nameof(CoordClientOptions.Tls)] = static (_, _) => { },
             ["KerberosService"] = (o, s) => o.Auth.Add(CoordAuth.Kerberos(
                 string.IsNullOrWhiteSpace(s.Value) ? throw Bad(s, "a service's name such as zookeeper") : s.Value)),
+            // The host reads this one itself, because it may change at run time.
+            ["Standby"] = static (_, _) => { },
             ["User"] = static (_, _) => { },
             ["Password"] = static (_, _) => { },
         };
+
+    /// <summary>Whether the client has a setting of this name.</summary>
+    public static bool Has(string name) => Readers.ContainsKey(name);
 
     /// <summary>Sets what the section contains, and leaves the rest.</summary>
     /// <param name="section">The section.</param>

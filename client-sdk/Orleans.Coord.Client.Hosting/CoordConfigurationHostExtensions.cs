@@ -18,7 +18,7 @@ public static class CoordConfigurationHostExtensions
     /// hosted services that you add after this call. If a constructor has read an <c>IOptions</c> that a znode sets,
     /// the start fails.
     /// </remarks>
-    /// <param name="builder">The host, after <c>AddCoordClient</c> or <c>UseOrleans</c>.</param>
+    /// <param name="builder">The host, after the call that gives it a client.</param>
     /// <param name="path">The root of the subtree.</param>
     /// <param name="cacheFile">Where to keep the last content; null for nowhere.</param>
     /// <param name="optional">Whether to start with nothing if neither the servers nor the file are available.</param>
@@ -41,7 +41,14 @@ public static class CoordConfigurationHostExtensions
         {
             throw new InvalidOperationException(
                 $"The application has no client{(clientKey is null ? "" : $" with the key '{clientKey}'")} yet. Call "
-                + "AddCoordConfiguration after AddCoordClient, or after UseOrleans with UseCoordCluster or AddCoord.");
+                + "AddCoordConfiguration after AddCoordClient or AddCoordPostgres, or after UseOrleans with "
+                + "UseCoordCluster or AddCoord.");
+        }
+
+        if (HostTool.IsRunning)
+        {
+            // The tool would wait for servers that a build does not have.
+            return builder;
         }
 
         var source = new CoordConfigurationSource

@@ -99,9 +99,10 @@ public static class CoordServiceCollectionExtensions
         Action<CoordClientOptions>? configure)
     {
         ArgumentNullException.ThrowIfNull(services);
-        RefuseSecond(services, key);
-        OrleansExceptions.Allow(services);
         string name = key ?? Options.Options.DefaultName;
+        AddSource(
+            services, key,
+            provider => new(provider.GetRequiredService<IOptionsMonitor<CoordClientOptions>>().Get(name)));
         services.AddOptions<CoordClientOptions>(name)
             .Configure<IServiceProvider>((options, provider) =>
             {
@@ -109,7 +110,9 @@ public static class CoordServiceCollectionExtensions
                     provider.GetService<IConfiguration>()?.GetConnectionString(connectionName);
                 if (section is not null)
                 {
-                    CoordClientSettings.Read(section, options, provider.GetService<IConfiguration>());
+                    CoordClientSettings.Read(
+                        section, options, provider.GetService<IConfiguration>(),
+                        provider.GetService<SiloSettingNames>()?.In(section) ?? []);
                 }
 
                 configure?.Invoke(options);
@@ -118,18 +121,26 @@ public static class CoordServiceCollectionExtensions
             .ValidateOnStart();
         services.AddSingleton<IValidateOptions<CoordClientOptions>>(
             new CoordClientOptionsValidator(name, connectionName, (section as IConfigurationSection)?.Path));
+        return services;
+    }
+
+    /// <summary>Adds a data source, and all the services that are made from it.</summary>
+    /// <exception cref="InvalidOperationException">The application already has a client with this key.</exception>
+    internal static void AddSource(
+        IServiceCollection services, string? key, Func<IServiceProvider, CoordDataSource> create)
+    {
+        RefuseSecond(services, key);
+        OrleansExceptions.Allow(services);
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, ConfigurationLogging>());
-        services.AddKeyedSingleton(key, (provider, _) =>
-            new CoordDataSource(provider.GetRequiredService<IOptionsMonitor<CoordClientOptions>>().Get(name)));
+        services.AddKeyedSingleton(key, (provider, _) => create(provider));
         services.AddKeyedSingleton(key, (provider, _) => new CoordServiceDirectory(SourceOf(provider, key)));
         services.AddKeyedSingleton(key, (provider, _) => CoordJobs.Of(SourceOf(provider, key), provider, key));
         services.AddKeyedSingleton(key, (provider, _) => new CoordNamespaces(SourceOf(provider, key).Options));
         if (key is null)
         {
             services.TryAddSingleton<CoordHealthCheck>();
+            services.AddCoordWork();
         }
-
-        return services;
     }
 
     // A second client without its own key could only change the first one's options, or be ignored. The caller wants

@@ -18,6 +18,8 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     private readonly Func<CoordClient, CoordClient>? _view;
     private CoordClient? _current;
     private bool _disposed;
+    private bool _hasConnected;
+    private bool _hasLeft;
 
     /// <summary>Creates a data source. It sends nothing before you ask for the first client.</summary>
     /// <param name="options">The options. Later changes have no effect.</param>
@@ -43,6 +45,10 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     internal CoordClientOptions Options => _options;
 
     internal bool IsDisposed => Volatile.Read(ref _disposed);
+
+    /// <summary>Whether the servers are known to exist, so that it is worth waiting for their return.</summary>
+    internal bool KnowsServers => _whole?.KnowsServers
+        ?? (_options.HasGuestSilo || Volatile.Read(ref _hasConnected) || _current is { SessionId: not 0 });
 
     /// <summary>The current session's state; <see cref="SessionState.Connecting"/> before the first one.</summary>
     public SessionState State
@@ -149,6 +155,22 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     internal CoordDataSource UsingReserve(Jute.ReserveLevel level, string subtree = "/") =>
         new(this, client => client.UsingReserve(level, subtree));
 
+    /// <summary>
+    /// Ends the session because its way to the servers is about to close. Later sessions never connect. So a service
+    /// that stops later waits until it is cancelled, where a disposed source would make it fail.
+    /// </summary>
+    /// <inheritdoc cref="Session.LeaveAsync" path="/param"/>
+    internal Task LeaveAsync(bool hasWorkEnded)
+    {
+        CoordClient? last;
+        lock (_gate)
+        {
+            (_hasLeft, last) = (true, _current);
+        }
+
+        return last?.Session.LeaveAsync(hasWorkEnded) ?? Task.CompletedTask;
+    }
+
     /// <summary>Ends the current session, if there is one.</summary>
     public async ValueTask DisposeAsync()
     {
@@ -192,7 +214,15 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     private CoordClient Renew()
     {
         CoordClient? last = _current;
-        _current = new CoordClient(_options, last?.Session.Settled);
+        _hasConnected |= last is { SessionId: not 0 };
+        CoordClientOptions options = _options;
+        if (_hasLeft)
+        {
+            options = _options.Clone();
+            options.GrainCallback = static (_, _) => throw new IOException(Session.Stopping);
+        }
+
+        _current = new CoordClient(options, last?.Session.Settled);
         if (last is not null)
         {
             _leaving.Add(last);

@@ -25,6 +25,7 @@ internal static class SiloRunner
         ILogger log = loggers.CreateLogger("Orleans.Coord.Silo");
         // A signal limits the time for a stop, but a failure does not. No supervisor restarts a process that hangs.
         await using var lastResort = new Timer(static _ => Environment.Exit(1));
+        using PostgresCluster? database = given.Database.Length > 0 ? PostgresCluster.Of(given, loggers) : null;
         var description = SiloDescription.Of(
             given,
             new SiloEnvironment
@@ -32,7 +33,7 @@ internal static class SiloRunner
                 OpenBackups = S3Store.Open,
                 HasClientAddress = configuration["Coord:ClientAddress"] is not null,
             },
-            database: given.Database.Length > 0 ? new PostgresCluster(given, loggers) : null);
+            database: database);
         try
         {
             await using SiloComposition silo =

@@ -16,9 +16,13 @@ internal sealed class SessionLink(ISessionGrain grain)
     private long _sent;
     private long _received;
     private int _unconfirmed;
+    private Task _stream = Task.CompletedTask;
 
     /// <summary>Goes with the first batch; see <see cref="GatewayConnections.ContextKey"/>.</summary>
     public string? Connections { get; set; }
+
+    /// <summary>After <see cref="RunAsync"/>, the calls that end the stream and the grain. They may fail.</summary>
+    public Task LastCalls { get; private set; } = Task.CompletedTask;
 
     /// <summary>A link to a new grain.</summary>
     /// <param name="grains">Those of an Orleans client or a silo.</param>
@@ -72,7 +76,8 @@ internal sealed class SessionLink(ISessionGrain grain)
         await Task.WhenAny(both).ConfigureAwait(false);
         await over.CancelAsync().ConfigureAwait(false);
         Task.WhenAll(both).Ignore();
-        CloseAsync().Ignore();
+        LastCalls = Task.WhenAll(_stream, CloseAsync());
+        LastCalls.Ignore();
     }
 
     /// <summary>Sends one batch after the other. It fails if the connection breaks.</summary>
@@ -97,7 +102,7 @@ internal sealed class SessionLink(ISessionGrain grain)
     /// <param name="take">Takes each output once, in order.</param>
     /// <param name="cancelled">Gives up.</param>
     public Task ReceiveAsync(Func<byte[], ValueTask> take, CancellationToken cancelled) =>
-        UntilAsync(ReadStreamsAsync(take, cancelled), cancelled);
+        UntilAsync(_stream = ReadStreamsAsync(take, cancelled), cancelled);
 
     /// <summary>Ends the connection. If the call is lost, the grain ends after a while without calls.</summary>
     public async Task CloseAsync()

@@ -18,8 +18,8 @@ public sealed class CoordPostgresOptions
     public string? Address { get; set; }
 
     /// <summary>
-    /// The port for the other replicas. By default it is 11111, or any free port if that one is taken or the replica
-    /// is on the loopback.
+    /// The port for the other replicas. By default it is 11111, or 11112 beside an Orleans silo of your own. It is any
+    /// free port if that one is taken or the replica is on the loopback.
     /// </summary>
     public int? Port { get; set; }
 
@@ -29,12 +29,19 @@ public sealed class CoordPostgresOptions
     /// </summary>
     public string? Key { get; set; }
 
+    /// <summary>
+    /// How long the locks of a replica that has crashed stay, and how long those of the others outlast a database that
+    /// is away. Default 30 s. <c>Configure&lt;CoordClientOptions&gt;</c> sets all other options of the client.
+    /// </summary>
+    public TimeSpan SessionTimeout { get; set; } = TimeSpan.FromSeconds(30);
+
     /// <summary>Changes how the database is reached, for instance with a provider of short-lived passwords.</summary>
     public Action<NpgsqlDataSourceBuilder>? ConfigureDataSource { get; set; }
 
     /// <summary>
     /// Settings by the names in <c>docs/SETTINGS.md</c>, as <c>AddCoord</c> takes them. For instance,
-    /// <c>["ClientPort"]</c> opens a port for <c>coord</c> and for ZooKeeper clients.
+    /// <c>["ClientPort"]</c> opens a port for <c>coord</c> and for ZooKeeper clients. They override those in the
+    /// section <c>Coord</c> of the configuration.
     /// </summary>
     public IDictionary<string, string?> Settings { get; } = new Dictionary<string, string?>(SaslUserNames.Comparer);
 }

@@ -16,23 +16,44 @@ internal sealed class MembershipTable(Database database, string cluster) : IMemb
 {
     private const string TimeOfVote = "yyyy-MM-dd HH:mm:ss.fff 'GMT'";
 
-    private volatile MembershipEntry[] _rows = [];
+    private volatile SiloRow[] _rows = [];
 
     /// <summary>The rows at the last read of the whole table.</summary>
-    public IReadOnlyList<MembershipEntry> Rows => _rows;
+    public IReadOnlyList<SiloRow> Rows => _rows;
 
     public Task InitializeMembershipTable(bool tryInitTableVersion) =>
         ChangeAsync(MembershipStatements.InsertCluster, []);
 
-    public async Task<MembershipTableData> ReadAll()
-    {
-        MembershipTableData table = await ReadAsync(MembershipStatements.ReadAll, []);
-        _rows = [.. table.Members.Select(static row => row.Item1)];
-        return table;
-    }
+    public async Task<MembershipTableData> ReadAll() => DataOf(await ReadAllAsync());
 
-    public Task<MembershipTableData> ReadRow(SiloAddress key) =>
-        ReadAsync(MembershipStatements.ReadRow, ValuesOf(key));
+    public async Task<MembershipTableData> ReadRow(SiloAddress key) =>
+        DataOf(await ReadAsync(MembershipStatements.ReadRow, ValuesOf(key)));
+
+    /// <summary>Renews a silo's row. Returns false if the row is gone, or says that the silo is dead.</summary>
+    public Task<bool> RenewAsync(SiloAddress silo, SiloLabel label) =>
+        ChangeAsync(MembershipStatements.Renew, [.. ValuesOf(silo), new("SiloName", label.ToString())]);
+
+    /// <summary>Declares silos dead without a vote, and returns their rows as they were.</summary>
+    /// <param name="hasEnded">Chooses among the rows that are not dead.</param>
+    public async Task<List<SiloRow>> DeclareDeadAsync(Func<SiloRow, bool> hasEnded)
+    {
+        List<SiloRow> ended = [];
+        while (await ReadAllAsync() is var (rows, version)
+            && rows.FirstOrDefault(one => one.IsOpen && hasEnded(one)) is { } row)
+        {
+            // If another silo has changed the table in the meantime, the next round reads what it wrote.
+            var dead = new MembershipEntry
+            {
+                SiloAddress = row.Silo, Status = SiloStatus.Dead, SuspectTimes = row.Entry.SuspectTimes,
+            };
+            if (await UpdateRow(dead, version.VersionEtag, version.Next()))
+            {
+                ended.Add(row);
+            }
+        }
+
+        return ended;
+    }
 
     public Task<bool> InsertRow(MembershipEntry entry, TableVersion tableVersion) => ChangeAsync(
         MembershipStatements.Insert,
@@ -48,8 +69,8 @@ internal sealed class MembershipTable(Database database, string cluster) : IMemb
         return ChangeAsync(MembershipStatements.Update, [.. ValuesOf(entry, tableVersion), new("SuspectTimes", votes)]);
     }
 
-    public Task UpdateIAmAlive(MembershipEntry entry) => ChangeAsync(
-        MembershipStatements.UpdateAlive, [.. ValuesOf(entry.SiloAddress), Time("IAmAliveTime", entry.IAmAliveTime)]);
+    // RowKeeper does this, also while Orleans backs off.
+    public Task UpdateIAmAlive(MembershipEntry entry) => Task.CompletedTask;
 
     public Task CleanupDefunctSiloEntries(DateTimeOffset beforeDate) =>
         ChangeAsync(MembershipStatements.DeleteDefunct, [Time("IAmAliveTime", beforeDate.UtcDateTime)]);
@@ -70,9 +91,24 @@ internal sealed class MembershipTable(Database database, string cluster) : IMemb
     private static NpgsqlParameter[] ValuesOf(MembershipEntry entry, TableVersion next) =>
     [
         .. ValuesOf(entry.SiloAddress), new("Status", (object)(int)entry.Status),
-        Time("IAmAliveTime", entry.IAmAliveTime),
         new("Version", (object)int.Parse(next.VersionEtag, CultureInfo.InvariantCulture)),
     ];
+
+    private static MembershipTableData DataOf((SiloRow[] Rows, TableVersion Version) table) =>
+        new([.. table.Rows.Select(row => Tuple.Create(row.Entry, table.Version.VersionEtag))], table.Version);
+
+    private static SiloRow RowOf(NpgsqlDataReader row)
+    {
+        MembershipEntry entry = EntryOf(row);
+        SiloLabel? label = SiloLabel.Parse(entry.SiloName);
+        DateTime renewed = row.GetDateTime("IAmAliveTime").ToUniversalTime();
+        TimeSpan age = row.GetDateTime("Now").ToUniversalTime() - renewed;
+
+        // Orleans compares the time with this machine's clock, and expects a silo's name to stay.
+        entry.IAmAliveTime = DateTime.UtcNow - age;
+        entry.SiloName = label is null ? entry.SiloName : (label with { Session = 0 }).ToString();
+        return new(entry, label, renewed, age);
+    }
 
     private static MembershipEntry EntryOf(NpgsqlDataReader row) => new()
     {
@@ -83,7 +119,6 @@ internal sealed class MembershipTable(Database database, string cluster) : IMemb
         Status = (SiloStatus)row.GetInt32("Status"),
         ProxyPort = row.GetInt32("ProxyPort"),
         StartTime = row.GetDateTime("StartTime").ToUniversalTime(),
-        IAmAliveTime = row.GetDateTime("IAmAliveTime").ToUniversalTime(),
         SuspectTimes =
         [
             .. (row["SuspectTimes"] as string ?? "").Split('|', StringSplitOptions.RemoveEmptyEntries)
@@ -96,12 +131,18 @@ internal sealed class MembershipTable(Database database, string cluster) : IMemb
         ],
     };
 
-    private Task<MembershipTableData> ReadAsync(string statement, NpgsqlParameter[] values) =>
+    private async Task<(SiloRow[] Rows, TableVersion Version)> ReadAllAsync()
+    {
+        (SiloRow[] rows, TableVersion version) = await ReadAsync(MembershipStatements.ReadAll, []);
+        return (_rows = rows, version);
+    }
+
+    private Task<(SiloRow[] Rows, TableVersion Version)> ReadAsync(string statement, NpgsqlParameter[] values) =>
         database.RunAsync(async connection =>
         {
             await using NpgsqlCommand command = Command(connection, statement, values);
             await using NpgsqlDataReader row = await command.ExecuteReaderAsync();
-            List<Tuple<MembershipEntry, string>> silos = [];
+            List<SiloRow> silos = [];
             var version = new TableVersion(0, "0");
             while (await row.ReadAsync())
             {
@@ -109,11 +150,11 @@ internal sealed class MembershipTable(Database database, string cluster) : IMemb
                 version = new TableVersion(number, number.ToString(CultureInfo.InvariantCulture));
                 if (row["Address"] is string)
                 {
-                    silos.Add(new(EntryOf(row), version.VersionEtag));
+                    silos.Add(RowOf(row));
                 }
             }
 
-            return new MembershipTableData(silos, version);
+            return (silos.ToArray(), version);
         });
 
     private Task<bool> ChangeAsync(string statement, NpgsqlParameter[] values) =>

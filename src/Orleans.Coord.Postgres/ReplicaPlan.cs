@@ -1,26 +1,47 @@
 using System.Net;
 using Microsoft.Extensions.Hosting;
 using Orleans.Configuration;
-using Orleans.Coord.Server;
 using Orleans.Coord.Tcp;
 
 namespace Orleans.Coord.Postgres;
 
-/// <summary>What the options and the environment make of one replica of an application.</summary>
+/// <summary>What the options and the environment make of an application's replica, or the settings of a silo.</summary>
 /// <param name="Name">The application's name in the database.</param>
-/// <param name="IsNameChosen">Whether the user has given it.</param>
-/// <param name="Endpoint">Where the other replicas reach this one.</param>
-/// <param name="Key">The user's key; null for the one in the database.</param>
-/// <param name="NeedsKey">False only on a developer's loopback.</param>
+/// <param name="Address">Where the other replicas reach this one.</param>
 /// <param name="IsTemporary">Whether the database may lose the data.</param>
-internal sealed record ReplicaPlan(
-    string Name, bool IsNameChosen, IPEndPoint Endpoint, EnsembleKey? Key, bool NeedsKey, bool IsTemporary)
+internal sealed record ReplicaPlan(string Name, IPAddress Address, bool IsTemporary)
 {
     // The width of the tables' columns.
     private const int LongestName = 150;
 
+    /// <summary>Whether it is a silo of <c>coord up</c>, whose settings choose its ports and protect them.</summary>
+    public bool IsProgram { get; private init; }
+
+    /// <summary>Whether the user has given the name.</summary>
+    public bool IsNameChosen { get; private init; } = true;
+
+    /// <summary>The user's port for the other replicas; 0 for none.</summary>
+    public int Port { get; private init; }
+
+    /// <summary>The user's key; null for the one in the database.</summary>
+    public EnsembleKey? Key { get; private init; }
+
+    /// <summary>Whether that port has a key. An application has none only on a developer's loopback.</summary>
+    public bool NeedsKey { get; private init; }
+
+    /// <summary>Whether it runs in Development on its loopback, and so leaves the database to others.</summary>
+    public bool GivesWay { get; private init; }
+
+    // Testcontainers starts PostgreSQL with fsync = off, and a test may choose any name for its environment.
+    private static bool IsTest => AppDomain.CurrentDomain.GetAssemblies().Any(
+        static loaded => loaded.GetName().Name is "Microsoft.AspNetCore.Mvc.Testing" or "Testcontainers");
+
+    public static ReplicaPlan Of(CoordSettings settings) =>
+        new(settings.ClusterId, IPAddress.Parse(settings.SiloAddress), settings.TemporaryData) { IsProgram = true };
+
     /// <exception cref="StartupException">An option cannot be used.</exception>
-    public static ReplicaPlan Of(CoordPostgresOptions options, IHostEnvironment environment, string[] databaseHosts)
+    public static ReplicaPlan Of(
+        CoordPostgresOptions options, CoordSettings settings, IHostEnvironment environment, string[] databaseHosts)
     {
         string name = options.Name ?? environment.ApplicationName;
         if (string.IsNullOrWhiteSpace(name) || name.Length > LongestName || name.Any(char.IsControl))
@@ -33,28 +54,21 @@ internal sealed record ReplicaPlan(
         IPAddress address = options.Address is { } chosen ? ParseAddress(chosen)
             : isDevelopment ? IPAddress.Loopback
             : AddressTowards(databaseHosts);
-        bool isLoopback = IPAddress.IsLoopback(address);
-        var endpoint = new IPEndPoint(address, PortAt(address, options.Port));
-        string? temporary = CoordServerOptions.ValueOf(options.Settings, nameof(CoordSettings.TemporaryData));
-        return new(
-            name, options.Name is not null, endpoint, ParseKey(options.Key),
-            NeedsKey: options.Key is not null || !isDevelopment || !isLoopback,
-            IsTemporary: isDevelopment || (bool.TryParse(temporary, out bool isSet) && isSet));
+        bool givesWay = isDevelopment && IPAddress.IsLoopback(address);
+        return new(name, address, IsTemporary: isDevelopment || settings.TemporaryData || IsTest)
+        {
+            IsNameChosen = options.Name is not null,
+            Port = options.Port is { } port ? Checked(port, address) : 0,
+            Key = ParseKey(options.Key),
+            NeedsKey = options.Key is not null || !givesWay,
+            GivesWay = givesWay,
+        };
     }
 
-    /// <summary>Opens the port for the other replicas, and none for Orleans clients.</summary>
-    public void SetEndpoints(EndpointOptions endpoints)
-    {
-        (endpoints.AdvertisedIPAddress, endpoints.SiloPort) = (Endpoint.Address, Endpoint.Port);
-        endpoints.GatewayPort = 0;
-        endpoints.SiloListeningEndpoint = new(ListeningAddress(Endpoint.Address), Endpoint.Port);
-    }
-
-    // An address that the machine does not have is a published port's, or a floating one.
-    private static IPAddress ListeningAddress(IPAddress address) =>
-        IPAddress.IsLoopback(address) || ThisMachine.Addresses.Contains(address) ? address
-        : address.AddressFamily == IPAddress.Any.AddressFamily ? IPAddress.Any
-        : IPAddress.IPv6Any;
+    /// <summary>The port to try if the user has chosen none, so that a firewall can name it; 0 for any.</summary>
+    /// <param name="hasOwnOrleans">Whether the application has a silo, which may want Orleans' usual port.</param>
+    public int UsualPort(bool hasOwnOrleans) => Port != 0 || IPAddress.IsLoopback(Address) ? 0
+        : FreePorts.Prefer(EndpointOptions.DEFAULT_SILO_PORT + (hasOwnOrleans ? 1 : 0));
 
     // A database on the loopback is often a sidecar, such as PgBouncer. It says nothing about where the others are.
     private static IPAddress AddressTowards(string[] databaseHosts) => ThisMachine.AddressFor(
@@ -70,22 +84,10 @@ internal sealed record ReplicaPlan(
                 $"CoordPostgresOptions.Address is '{text}'; it must be the IP address at which the other replicas "
                 + "reach this one.");
 
-    private static int PortAt(IPAddress address, int? chosen)
-    {
-        IPAddress listening = ListeningAddress(address);
-        if (chosen is { } port)
-        {
-            return FreePorts.IsFree(port, listening) ? port : throw new StartupException(
-                $"CoordPostgresOptions.Port is {port}, which is in use or not a port. Give each replica on this "
-                + "machine a port of its own, or leave the option out.");
-        }
-
-        // A firewall can name the usual port. The loopback has no firewall.
-        const int Usual = EndpointOptions.DEFAULT_SILO_PORT;
-        return !IPAddress.IsLoopback(address) && FreePorts.IsFree(Usual, listening)
-            ? FreePorts.Prefer(Usual)
-            : FreePorts.Find();
-    }
+    private static int Checked(int port, IPAddress address) =>
+        FreePorts.IsFree(port, ListenAddress.ForProtected(address)) ? port : throw new StartupException(
+            $"CoordPostgresOptions.Port is {port}, which is in use or not a port. Give each replica on this machine a "
+            + "port of its own, or leave the option out.");
 
     private static EnsembleKey? ParseKey(string? text)
     {

@@ -1,7 +1,9 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Runtime.Silo;
 using Orleans.Coord.Server;
@@ -63,13 +65,13 @@ public static class CoordClusterExtensions
     public static ISiloBuilder UseCoordCluster(this ISiloBuilder silo, Action<CoordClusterOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(silo);
-        WithOptions(silo.Services, configure, (options, given) =>
+        WithOptions(silo.Services, silo.Configuration, configure, (options, given) =>
         {
             (CoordSettings settings, RootGroupClustering clustering) = options.Folder is null
                 ? AddFurtherSilo(silo, options, given)
                 : AddMember(silo, options, given);
             DefaultProviders providers = clustering.AddProviders(silo, options);
-            silo.Services.AddCoordGrainClient();
+            silo.Services.AddCoordGrainClient().AddCoordWork();
             if (options.KeepClustering)
             {
                 return;
@@ -116,11 +118,11 @@ public static class CoordClusterExtensions
     public static IClientBuilder UseCoordCluster(this IClientBuilder client, Action<CoordClusterOptions> configure)
     {
         ArgumentNullException.ThrowIfNull(client);
-        WithOptions(client.Services, configure, (options, settings) =>
+        WithOptions(client.Services, configuration: null, configure, (options, settings) =>
         {
             RootGroupClustering clustering = OfMembers(settings);
             clustering.AddKey(client);
-            client.Services.AddCoordGrainClient();
+            client.Services.AddCoordGrainClient().AddCoordWork();
             if (!options.KeepClustering)
             {
                 clustering.AddGateways(client);
@@ -169,7 +171,7 @@ public static class CoordClusterExtensions
         OrleansDefaults.Add<ClusterOptions>(services, ids => ids.ClusterId = ids.ServiceId = id);
 
     private static void WithOptions(
-        IServiceCollection services, Action<CoordClusterOptions> configure,
+        IServiceCollection services, IConfiguration? configuration, Action<CoordClusterOptions> configure,
         Action<CoordClusterOptions, CoordSettings> use)
     {
         ArgumentNullException.ThrowIfNull(configure);
@@ -180,8 +182,15 @@ public static class CoordClusterExtensions
 
         var options = new CoordClusterOptions();
         configure(options);
+        if (options.Folder is not null)
+        {
+            ConfiguredSettings.AddTo(options.Settings, configuration, options.Way, nameof(options.ClientPort));
+        }
+
+        ConfiguredSettings.ShareWithClients(services);
         try
         {
+            CoordSilo.RequireNone(services);
             use(options, options.ToSettings());
         }
         catch (StartupException e)

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Orleans.Coord.Server;
+using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Owner;
 
 namespace Microsoft.Extensions.DependencyInjection;
@@ -22,18 +23,24 @@ public static class CoordOwnerHealthExtensions
     {
         ArgumentNullException.ThrowIfNull(builder);
         return builder.Add(new HealthCheckRegistration(
-            name, static services => new Check(services.GetService<OwnerSilo>()), failureStatus, tags));
+            name, static services => new Check(services), failureStatus, tags));
     }
 
-    private sealed class Check(OwnerSilo? silo) : IHealthCheck
+    private sealed class Check(IServiceProvider services) : IHealthCheck
     {
         public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken)
         {
             HealthStatus failed = context.Registration.FailureStatus;
-            if (silo is null)
+            var guest = services.GetService<GuestSilo>();
+            if (guest?.IsReplaced == true)
+            {
+                return Task.FromResult(HealthCheckResult.Healthy("A test server has taken the database's place."));
+            }
+
+            if ((guest is null ? services.GetService<OwnerSilo>() : guest.Owner) is not { } silo)
             {
                 return Task.FromResult(new HealthCheckResult(
-                    failed, "This check needs a silo with AddCoord."));
+                    failed, guest?.WhyAbsent ?? "This check needs a silo with AddCoord."));
             }
 
             (OwnerRoute route, string? trouble) = (silo.Route, silo.Trouble);

@@ -1,4 +1,5 @@
 using System.Net;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Orleans.Coord.Server;
 
@@ -23,11 +24,13 @@ public sealed class CoordSilo
     public Task<Exception> Failure { get; }
 
     /// <exception cref="StartupException">The silo has a replica already.</exception>
-    internal static void RequireNone(ISiloBuilder silo)
+    internal static void RequireNone(IServiceCollection services)
     {
-        if (silo.Services.Any(static service => service.ServiceType == typeof(CoordSilo)))
+        if (services.Any(static service => service.ServiceType == typeof(CoordSilo)))
         {
-            throw new StartupException("This silo has a replica already. Call AddCoord or UseCoordCluster only once.");
+            throw new StartupException(
+                "This application has a tree already. Call one of AddCoordPostgres, AddCoord and UseCoordCluster, and "
+                + "only once.");
         }
     }
 }

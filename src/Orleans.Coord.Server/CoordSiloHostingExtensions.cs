@@ -1,4 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Server;
 using Orleans.Coord.Server.Composition;
 
@@ -24,6 +25,10 @@ public static class CoordSiloHostingExtensions
         ArgumentNullException.ThrowIfNull(builder);
         var options = new CoordSiloOptions();
         configure?.Invoke(options);
+        ConfiguredSettings.ShareWithClients(builder.Services);
+        ConfiguredSettings.AddTo(
+            options.Settings, builder.Configuration, Ways.AddCoord, nameof(options.ClientPort),
+            nameof(options.ClientAddress));
         try
         {
             ApplicationLifecycle.Register(builder, options.Describe());
@@ -33,7 +38,7 @@ public static class CoordSiloHostingExtensions
             throw new CoordServerException(e.Message, e);
         }
 
-        builder.Services.AddCoordGrainClient();
+        builder.Services.AddCoordGrainClient().AddCoordWork();
         return builder;
     }
 }

@@ -1,9 +1,11 @@
 // A silo of an application that has its own clustering, in Redis, and keeps the log in its grain storage. With
 // members=LIST it keeps the log on the silos' disks instead. It uses znode grains, a singleton, a job and a lock, and
 // prints each thing that was acknowledged. tests/Orleans.Coord.Chaos and stores.py start it, disturb it,
-// and check what it prints. With store=call it has AddCoordPostgres, and needs no Redis.
+// and check what it prints. With store=call it has AddCoordPostgres, and needs no Redis. Its singleton grains then run
+// in an Orleans cluster of this one process, which nobody can declare dead.
 using System.Diagnostics;
 using System.Net;
+using System.Net.Sockets;
 using ChaosApplication;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -23,9 +25,10 @@ string address = given["address"]!;
 builder.Logging.SetMinimumLevel(LogLevel.Warning).AddFilter("Orleans.Coord", LogLevel.Information)
     .AddSimpleConsole(console => console.SingleLine = true);
 string service = given["service"] ?? "chaos";
+bool hasCall = given["store"] is "call" or "call-pgbouncer";
 builder.UseOrleans(silo =>
 {
-    if (given["store"] is "call" or "call-pgbouncer")
+    if (hasCall)
     {
         builder.AddCoordPostgres(given["connection"], coord =>
         {
@@ -33,6 +36,7 @@ builder.UseOrleans(silo =>
             (coord.Settings["ClientAddress"], coord.Settings["ClientPort"]) = (address, given["clientPort"]);
             AddSettings(coord.Settings);
         });
+        silo.UseLocalhostClustering(FreePort(), gatewayPort: 0, serviceId: service, clusterId: $"own-{given["silo"]}");
         silo.Services.AddHealthChecks().AddCoordOwner();
     }
     else if (given["members"] is { } members)
@@ -85,16 +89,28 @@ _ = hasHolders ? Holders.RunInsideAsync(builder.Services, host.Services, given["
 _ = Holders.RunCrowdAsync(builder.Services, host.Services, given["silo"]!, given.GetValue<int>("crowd"), stopping);
 if (!isIdle)
 {
-    // A new reference for each call, as the changelog asks for a rolling upgrade.
-    IZnodeGrain Znode() => host.Services.GetRequiredService<IGrainFactory>().GetGrain<IZnodeGrain>("/by-grain");
-    _ = CountAsync("by-grain", () => Znode().EnsureAsync([]), () => Znode().SetAsync([]));
     _ = CountAsync(
         "by-session", () => coord.Current.EnsurePathAsync("/by-session"),
         () => coord.Current.SetAsync("/by-session", default));
+}
+
+// With the call, the znode grains and the other silos are out of the application's reach.
+if (!isIdle && !hasCall)
+{
+    // A new reference for each call, as the changelog asks for a rolling upgrade.
+    IZnodeGrain Znode() => host.Services.GetRequiredService<IGrainFactory>().GetGrain<IZnodeGrain>("/by-grain");
+    _ = CountAsync("by-grain", () => Znode().EnsureAsync([]), () => Znode().SetAsync([]));
     _ = Census.RunAsync(host.Services.GetRequiredService<IClusterMembershipService>(), stopping);
 }
 
 await host.WaitForShutdownAsync();
+
+static int FreePort()
+{
+    using var listener = new TcpListener(IPAddress.Loopback, 0);
+    listener.Start();
+    return ((IPEndPoint)listener.LocalEndpoint).Port;
+}
 
 ISiloBuilder WithRedisClustering(ISiloBuilder silo) => silo
     .Configure<ClusterOptions>(ids => (ids.ClusterId, ids.ServiceId) = (given["cluster"] ?? service, service))

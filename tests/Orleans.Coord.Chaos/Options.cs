@@ -109,6 +109,9 @@ internal sealed record Options(string Silo, string Folder)
     /// <summary>Whether the silos are those of an application, which prints what was acknowledged to it.</summary>
     public bool IsApplication => Shape is Shape.Application or Shape.Kept or Shape.Store;
 
+    /// <summary>Whether the application has AddCoordPostgres, whose silo may never end it.</summary>
+    public bool HasCall => Shape == Shape.Store && Store == "call";
+
     /// <summary>
     /// For how long a silo blocks its thread pool. With a store, that outlasts its sessions. An application's own
     /// clustering may declare the silo dead after half a minute, and ours waits for more than a minute.

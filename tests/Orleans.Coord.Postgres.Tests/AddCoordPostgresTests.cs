@@ -5,7 +5,6 @@ using System.Security.Cryptography.X509Certificates;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Orleans.Configuration;
 using Orleans.Coord.Recipes;
 using Orleans.Coord.Server;
 using static Orleans.Coord.Postgres.Tests.PostgresServer;
@@ -148,46 +147,52 @@ public sealed class AddCoordPostgresTests(SharedServer shared) : IClassFixture<S
     }
 
     [PostgresFact]
-    public async Task A_replica_whose_start_fails_leaves_the_table_also_if_its_silo_is_the_first_service()
+    public async Task A_replica_whose_start_fails_leaves_the_table()
     {
         string database = await shared.Server.NewDatabaseAsync();
-        HostApplicationBuilder builder = Replica.Builder();
-        builder.UseOrleans(static _ => { }).AddCoordPostgres(database).Services.AddHostedService<FailingService>();
+        HostApplicationBuilder builder = Replica.Add(Replica.Builder(), database);
+        builder.Services.AddHostedService<FailingService>();
 
         await Assert.ThrowsAsync<NotSupportedException>(() => Replica.StartAsync(builder));
         Assert.Equal((int)SiloStatus.Dead, await AskAsync(database, "SELECT status FROM coord_silo"));
     }
 
     [Fact]
-    public async Task An_application_with_its_own_Orleans_is_sent_to_AddCoord()
+    public void A_second_tree_is_refused_in_either_order()
     {
-        const string Unused = "Host=127.0.0.1;Port=1";
-        HostApplicationBuilder before = Replica.Builder(), after = Replica.Builder(), renamed = Replica.Builder();
-        before.UseOrleans(static silo => silo.UseLocalhostClustering());
-        after.AddCoordPostgres(Unused).UseOrleans(static silo => silo.UseLocalhostClustering());
-        renamed.AddCoordPostgres(Unused).Services.Configure<ClusterOptions>(static ids => ids.ServiceId = "other");
+        HostApplicationBuilder before = Replica.Builder(), after = Replica.Builder(), twice = Replica.Builder();
+        before.UseOrleans(AddCoord);
+        after.AddCoordPostgres("db");
+        twice.AddCoordPostgres("db");
 
-        string[] refusals =
-        [
-            Assert.Throws<CoordServerException>(() => before.AddCoordPostgres(Unused)).Message,
-            await RefusalAsync(() => Replica.StartAsync(after)), await RefusalAsync(() => Replica.StartAsync(renamed)),
-        ];
-        Assert.All(refusals, static one => Assert.Contains("call AddCoord instead", one, StringComparison.Ordinal));
+        Action[] calls =
+            [() => before.AddCoordPostgres("db"), () => after.UseOrleans(AddCoord), () => twice.AddCoordPostgres("db")];
+        Assert.All(calls, static call => Assert.Contains(
+            "has a tree already", Assert.Throws<CoordServerException>(call).Message, StringComparison.Ordinal));
+
+        static void AddCoord(ISiloBuilder silo) => silo.AddCoord(static coord => coord.GrainStorage = "Default");
     }
 
     [Theory]
-    [InlineData(null, "", "", "It names no Host")]
+    [InlineData(null, "", "", "was given no connection string")]
+    [InlineData("db", "", "", "Set 'ConnectionStrings:db'")]
+    [InlineData("Password=hunter2", "", "", "It names no Host")]
     [InlineData("postgres://app:hunter2@db/coord?sslmode=require", "", "", "A URL does not work")]
     [InlineData("Host=db;Port=high;Password=hunter2", "", "", "not a PostgreSQL connection string")]
     [InlineData("Host=db", "Name", " ", "CoordPostgresOptions.Name")]
     [InlineData("Host=db", "Address", "0.0.0.0", "CoordPostgresOptions.Address")]
     [InlineData("Host=db", "Port", 70_000, "CoordPostgresOptions.Port")]
     [InlineData("Host=db", "Key", "hunter2", "CoordPostgresOptions.Key")]
-    public void What_cannot_be_used_is_named_and_no_secret_is_shown(
+    public async Task What_cannot_be_used_is_named_at_the_start_and_no_secret_is_shown(
         string? connectionString, string option, object value, string cause)
     {
-        var refusal = Assert.Throws<CoordServerException>(() => Replica.Builder().AddCoordPostgres(
-            connectionString, coord => typeof(CoordPostgresOptions).GetProperty(option)?.SetValue(coord, value)));
+        HostApplicationBuilder builder = Replica.Builder();
+        builder.AddCoordPostgres(
+            connectionString, coord => typeof(CoordPostgresOptions).GetProperty(option)?.SetValue(coord, value));
+
+        // `dotnet ef` only builds the host.
+        using IHost host = builder.Build();
+        var refusal = await Assert.ThrowsAsync<CoordServerException>(() => host.StartAsync());
         Assert.Contains(cause, refusal.Message, StringComparison.Ordinal);
         Assert.DoesNotContain("hunter2", refusal.ToString(), StringComparison.Ordinal);
     }

@@ -37,6 +37,24 @@ public sealed class FollowingTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Who_would_wait_for_others_waits_for_a_server_that_has_been_there()
+    {
+        await using CoordDataSource source =
+            _server.CreateDataSource(static options => options.ConnectTimeout = TimeSpan.FromMilliseconds(50));
+        CoordClient client = await source.WatchAsync().FirstAsync();
+        await _server.StopAsync();
+        await client.WaitForStateAsync(SessionState.Disconnected).Soon();
+
+        Task<CoordHandle?> patient = source.CreateLock("/lock").TryAcquireAsync(Eventually.Patience);
+        await Assert.ThrowsAsync<CoordTimeoutException>(() => source.CreateLock("/other").TryAcquireAsync());
+        await Task.Delay(200);
+        await _server.StartAgainAsync();
+
+        await using CoordHandle? held = await patient.Soon();
+        Assert.NotNull(held);
+    }
+
+    [Fact]
     public async Task Who_waits_for_a_lock_waits_on_in_the_next_session()
     {
         await using CoordClient other = await _server.ConnectAsync();

@@ -99,6 +99,19 @@ public sealed class LivenessTableTests
     }
 
     [Fact]
+    public async Task A_failed_call_to_a_database_holds_votes_back()
+    {
+        SiloAddress silo = await AddAsync(Silent, SiloStatus.Active);
+        _store.IsAway = true;
+        await Assert.ThrowsAsync<IOException>(_table.ReadAll);
+        _store.IsAway = false;
+
+        await SurvivesAsync(silo, seconds: 10);
+
+        Assert.True(await DeclareDeadAsync(silo));
+    }
+
+    [Fact]
     public async Task A_silo_whose_replica_is_silent_too_is_declared_dead_at_once() =>
         Assert.True(await DeclareDeadAsync(await AddAsync(Silent, SiloStatus.Active)));
 

@@ -1,22 +1,42 @@
-// A replica with the one call, a job and a lock. The suites windows.py and applications.py run it.
+// A replica with the one call, a job and a lock. The first argument is its database, and the others are settings.
+// A line on its input makes it print the size of its heap.
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Client;
 using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Recipes;
 
-HostApplicationBuilder builder = Host.CreateApplicationBuilder();
-builder.AddCoordPostgres(args[0], coord => coord.Address = builder.Environment.IsDevelopment() ? null : "127.0.0.1");
+HostApplicationBuilder builder = Host.CreateApplicationBuilder(args[1..]);
+string? address = builder.Environment.IsDevelopment() ? null : builder.Configuration["address"] ?? "127.0.0.1";
+builder.AddCoordPostgres(args[0], coord => coord.Address = address);
 builder.Services.AddCoordJob<Postgres.Application.Tick>("tick", "* * * * * *");
 using IHost host = builder.Build();
 await host.StartAsync();
 Console.WriteLine("started");
+new Thread(PrintHeaps) { IsBackground = true }.Start();
 
-CoordLock mutex = host.Services.GetRequiredService<CoordDataSource>().CreateLock("/lock");
-CoordHandle hold = await mutex.AcquireAsync();
-Console.WriteLine($"holds the lock, token {hold.FencingToken}");
+// The stop finds this holder, or this waiter, as careless code would leave it.
+_ = HoldAsync(host.Services.GetRequiredService<CoordDataSource>().CreateLock("/lock"));
 await host.WaitForShutdownAsync();
-await hold.DisposeAsync();
+
+static async Task HoldAsync(CoordLock mutex)
+{
+    while (true)
+    {
+        await using CoordHandle hold = await mutex.AcquireAsync();
+        Console.WriteLine($"holds the lock, token {hold.FencingToken}");
+        hold.HandleLostToken.Register(static () => Console.WriteLine("lost the lock"));
+        await Task.Delay(Timeout.Infinite, hold.HandleLostToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+}
+
+static void PrintHeaps()
+{
+    while (Console.ReadLine() is not null)
+    {
+        Console.WriteLine($"heap {GC.GetTotalMemory(forceFullCollection: true)}");
+    }
+}
 
 namespace Postgres.Application
 {

@@ -174,6 +174,12 @@ public sealed class CoordClientOptions
     /// <summary>Connects through grains, to a namespace or, without a name, to the default tree.</summary>
     internal Func<string?, CancellationToken, Task<Transport>>? GrainCallback { get; set; }
 
+    /// <summary>
+    /// Whether <see cref="GrainCallback"/> leads to a silo that we run for the application, and that starts when it is
+    /// needed. Its connections end at each deployment, and no wrong address can keep the client from it.
+    /// </summary>
+    internal bool HasGuestSilo { get; set; }
+
     /// <summary>Connects to a server if it runs in this process. Otherwise it returns null.</summary>
     internal Func<DnsEndPoint, Transport?>? OwnServerCallback { get; set; }
 

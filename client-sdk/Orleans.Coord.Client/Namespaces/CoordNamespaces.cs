@@ -202,6 +202,18 @@ public sealed class CoordNamespaces : IAsyncDisposable, IDisposable
     /// <summary>Like <see cref="DisposeAsync"/>, but blocks the thread. Use it only where you cannot await.</summary>
     public void Dispose() => Blocking.Finish(DisposeAsync(), _catalog.OperationTimeout);
 
+    /// <inheritdoc cref="CoordDataSource.LeaveAsync"/>
+    internal Task LeaveAsync(bool hasWorkEnded)
+    {
+        CoordDataSource[] sources;
+        lock (_gate)
+        {
+            sources = [.. _owned.Select(static pair => pair.Key)];
+        }
+
+        return Task.WhenAll(sources.Select(source => source.LeaveAsync(hasWorkEnded)));
+    }
+
     // A source without a session would not have heard that its namespace was deleted.
     private static bool MayBeOutdated(CoordDataSource source) => source.IsDisposed || source.Options.Pin!.IsDeleted
         || (source.Options.Pin.Id != 0 && source.State is SessionState.Expired or SessionState.Closed);

@@ -3,6 +3,9 @@ namespace Orleans.Coord.Client;
 /// <content>Keeping the session alive, and closing it.</content>
 internal sealed partial class Session : IHeartbeatTarget
 {
+    /// <summary>Why a session ends with its host.</summary>
+    public const string Stopping = "the application is stopping";
+
     private readonly SessionLease _lease = new();
     private int _timeoutMs;
 
@@ -118,6 +121,23 @@ internal sealed partial class Session : IHeartbeatTarget
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _leave.CancelAsync().ConfigureAwait(false);
         await Settled.ConfigureAwait(false);
+    }
+
+    /// <summary>Ends the session with its host. To holders and waiters, it is lost like any other.</summary>
+    /// <param name="hasWorkEnded">
+    /// If false, some work has outlasted the host's patience. The session is then left to expire, which gives that work
+    /// time to notice its token.
+    /// </param>
+    public async Task LeaveAsync(bool hasWorkEnded)
+    {
+        End(new(SessionState.Expired, Stopping, SessionLost, IsUnclosed: hasWorkEnded && SessionId != 0));
+        Task told = await _holdersTold.Task.ConfigureAwait(false);
+        await told.WaitAsync(Options.CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        // Twice the usual time, because in a deployment the log may just be moving.
+        await Settled.WaitAsync(Options.CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await Settled.WaitAsync(Options.CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _leave.CancelAsync().ConfigureAwait(false);
     }
 
     private void EndClosed()

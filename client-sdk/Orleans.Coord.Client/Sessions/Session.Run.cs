@@ -124,6 +124,11 @@ internal sealed partial class Session
             End(new(SessionState.Closed, e.Message, static (_, _, reason) => new NoNamespaceException(reason)));
             return null;
         }
+        catch (NoSiloException e)
+        {
+            End(new(SessionState.Closed, e.Message, (_, _, reason) => new NoSiloException(reason, e.InnerException)));
+            return null;
+        }
         catch (Exception e)
         {
             if (!HasEnded)

@@ -40,7 +40,7 @@ internal sealed partial class Session
         _places = new SemaphoreSlim(options.MaxPendingRequests);
         Credentials = new Credentials(options.Auth);
         ILogger? log = options.LoggerFactory?.CreateLogger<CoordClient>();
-        _log = log is null ? NullLogger.Instance : new SafeLogger(log);
+        _log = log is null ? NullLogger.Instance : new SafeLogger(log, isQuiet: options.HasGuestSilo);
         _dialer = new Dialer(options, _log);
         Root = new Chroot(_dialer.Root);
         _repeats = new Repeats(this);

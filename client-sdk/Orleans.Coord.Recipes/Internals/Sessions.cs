@@ -54,7 +54,7 @@ internal sealed class Sessions
 
     /// <summary>Like the other overload, without any time limit or report.</summary>
     public Task<T> WaitAsync<T>(Func<ICoordClient, Task<T>> step, CancellationToken cancellationToken) =>
-        _client is { } client ? step(client) : FollowAsync(step, once: false, cancellationToken);
+        _client is { } client ? step(client) : FollowWithoutLimitAsync(step, cancellationToken);
 
     /// <inheritdoc cref="Steps.InTimeAsync"/>
     public Task InTimeAsync(string path, Task reads, CancellationToken cancellationToken) =>
@@ -98,7 +98,7 @@ internal sealed class Sessions
         bool hasBegun = false;
         try
         {
-            return await (_client is { } client ? BeginAsync(client) : FollowAsync(BeginAsync, once, wait.Token))
+            return await (_client is { } client ? BeginAsync(client) : FollowAsync(BeginAsync, once, wait))
                 .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (wait.Token.IsCancellationRequested)
@@ -114,15 +114,20 @@ internal sealed class Sessions
         }
     }
 
-    private async Task<T> FollowAsync<T>(
-        Func<ICoordClient, Task<T>> step, bool once, CancellationToken cancellationToken)
+    private async Task<T> FollowWithoutLimitAsync<T>(
+        Func<ICoordClient, Task<T>> step, CancellationToken cancellationToken)
     {
-        // If no server is available at first, the caller gets the error. Later it waits for the next session, for as
-        // long as its token allows.
+        using var wait = new WaitLimit(cancellationToken);
+        return await FollowAsync(step, once: false, wait).ConfigureAwait(false);
+    }
+
+    private async Task<T> FollowAsync<T>(Func<ICoordClient, Task<T>> step, bool once, WaitLimit wait)
+    {
+        CancellationToken cancellationToken = wait.Token;
         cancellationToken.ThrowIfCancellationRequested();
         CoordClient client = _source!.Current is { State: SessionState.Connected } ready
             ? ready
-            : await _source.GetAsync(cancellationToken).ConfigureAwait(false);
+            : await ConnectAsync(wait).ConfigureAwait(false);
         while (true)
         {
             try
@@ -140,6 +145,23 @@ internal sealed class Sessions
 
             await client.WaitForStateAsync(SessionState.Expired, cancellationToken).ConfigureAwait(false);
             client = await _source.WaitForConnectedAsync(cancellationToken).ConfigureAwait(false);
+        }
+    }
+
+    // If no server has ever answered, its address may be wrong, and the caller gets the error. Otherwise a new leader
+    // or owner is on its way, and a caller who would wait for others waits for that too.
+    private async Task<CoordClient> ConnectAsync(WaitLimit wait)
+    {
+        while (true)
+        {
+            try
+            {
+                return await _source!.GetAsync(wait.Token).ConfigureAwait(false);
+            }
+            catch (CoordTimeoutException) when (wait.MayWait && _source!.KnowsServers)
+            {
+                // The next round has the caller's remaining time.
+            }
         }
     }
 

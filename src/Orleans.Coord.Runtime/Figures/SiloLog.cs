@@ -231,13 +231,6 @@ internal static partial class SiloLog
     public static partial void Removed(ILogger logger);
 
     [LoggerMessage(
-        413, LogLevel.Critical,
-        "Orleans has ended this silo: {Reason} Its data is safe. If a silo does not respond for many seconds, for "
-        + "instance because its machine was paused, the others declare it dead. Restart it, unless a service manager "
-        + "does")]
-    public static partial void OrleansEnded(ILogger logger, string reason);
-
-    [LoggerMessage(
         414, LogLevel.Information, "Metrics, probes and admin commands are at {Address} (docs/MONITORING.md)")]
     public static partial void ForOperators(ILogger logger, string address);
 

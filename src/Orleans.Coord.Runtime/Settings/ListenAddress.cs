@@ -33,11 +33,17 @@ internal static class ListenAddress
     {
         advertised ??= IPAddress.Parse(settings.SiloAddress);
         bool isProtected = PeerSecurity.IsChosen(settings) && (settings.HasCluster || !settings.TrustNetwork);
-        return !isProtected || IPAddress.IsLoopback(advertised) || advertised.IsIPv6LinkLocal
-            || ThisMachine.Addresses.Contains(advertised)
+        return isProtected ? ForProtected(advertised) : advertised;
+    }
+
+    /// <summary>
+    /// Where a port listens that keeps strangers out by itself. An address that the machine does not have is a
+    /// published port's, or a floating one, so the port then listens on all addresses.
+    /// </summary>
+    public static IPAddress ForProtected(IPAddress advertised) =>
+        IPAddress.IsLoopback(advertised) || advertised.IsIPv6LinkLocal || ThisMachine.Addresses.Contains(advertised)
             ? advertised
             : advertised.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any;
-    }
 
     /// <summary>Whether an address stands for all addresses of a machine.</summary>
     public static bool IsWildcard(IPAddress address) =>

@@ -7,16 +7,12 @@ namespace Orleans.Coord.Runtime;
 /// <summary>Which names and addresses mean this machine, and at which of them others reach it.</summary>
 internal static class ThisMachine
 {
-    /// <summary>The addresses of its network interfaces, without loopback and link-local ones. IPv4 first.</summary>
-    public static IPAddress[] Addresses =>
-    [
-        .. NetworkInterface.GetAllNetworkInterfaces()
+    /// <summary>The addresses of its network interfaces, in the order of <see cref="BestFirst"/>.</summary>
+    public static IPAddress[] Addresses => BestFirst(
+        NetworkInterface.GetAllNetworkInterfaces()
             .Where(static one => one.OperationalStatus != OperationalStatus.Down)
             .SelectMany(static one => one.GetIPProperties().UnicastAddresses)
-            .Select(static one => one.Address)
-            .Where(static address => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal)
-            .OrderBy(static address => address.AddressFamily != AddressFamily.InterNetwork),
-    ];
+            .Select(static one => one.Address));
 
     private static bool IsPod => Environment.GetEnvironmentVariable("KUBERNETES_SERVICE_HOST") is not null;
 
@@ -63,7 +59,7 @@ internal static class ThisMachine
         return Choose(isPadded ? [.. named.Take(1)] : named, own, mayBeForeign)
             ?? others.SelectMany(host => Resolve(host).Where(
                     address => PeerSecurity.IsLoopback(host) || !IPAddress.IsLoopback(address)))
-                .Select(SourceFor).FirstOrDefault(static source => source is not null)
+                .Select(SourceFor).FirstOrDefault(static source => source is not null && !IsLinkLocal(source))
             ?? own.FirstOrDefault()
             ?? IPAddress.Loopback;
     }
@@ -76,6 +72,18 @@ internal static class ThisMachine
         ? named.Intersect(own).FirstOrDefault(one => one.AddressFamily == named[0].AddressFamily)
             ?? named.FirstOrDefault()
         : named.Intersect(own).FirstOrDefault();
+
+    /// <summary>
+    /// Leaves out the loopback and IPv6's link-local addresses, and puts IPv4 first. Those of 169.254/16 come last:
+    /// platforms give the same one to each container, for their own services.
+    /// </summary>
+    internal static IPAddress[] BestFirst(IEnumerable<IPAddress> addresses) =>
+    [
+        .. addresses.Where(static address => !IPAddress.IsLoopback(address) && !address.IsIPv6LinkLocal)
+            .OrderBy(IsLinkLocal).ThenBy(static address => address.AddressFamily != AddressFamily.InterNetwork),
+    ];
+
+    private static bool IsLinkLocal(IPAddress address) => address.GetAddressBytes() is [169, 254, _, _];
 
     // After a restart, Kubernetes' DNS gives a pod's old address for some seconds. That one leads nowhere.
     private static bool IsNameOfThisPod(string host) => IsPod && IsHostName(host);

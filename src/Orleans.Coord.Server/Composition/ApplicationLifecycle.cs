@@ -2,6 +2,7 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Client.Grains;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Runtime.Figures;
 using Orleans.Coord.Server.Owner;
@@ -16,6 +17,7 @@ namespace Orleans.Coord.Server.Composition;
 internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISiloLifecycle>, IAsyncDisposable
 {
     private readonly ApplicationOrleans _orleans;
+    private readonly CarriedSessions _sessions;
     private readonly QueuedLoggers _queued;
     private readonly CalmLoggers _loggers;
     private readonly ILogger _logger;
@@ -30,6 +32,7 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
     private ApplicationLifecycle(IServiceProvider services, SiloDescription description, LocalReplicas replicas)
     {
         _orleans = new ApplicationOrleans(services, description, replicas);
+        _sessions = services.GetRequiredService<CarriedSessions>();
         _queued = new QueuedLoggers(services.GetRequiredService<ILoggerFactory>());
         _loggers = new CalmLoggers(_queued, TimeProvider.System);
         _logger = _loggers.CreateLogger("Orleans.Coord.Silo");
@@ -47,7 +50,7 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
     /// <exception cref="StartupException">The silo has one already.</exception>
     public static void Register(ISiloBuilder silo, SiloDescription description)
     {
-        CoordSilo.RequireNone(silo);
+        CoordSilo.RequireNone(silo.Services);
         LocalReplicas replicas = SiloOrleans.NewReplicas(description.Settings);
         silo.Services
             .AddSingleton(services => new ApplicationLifecycle(services, description, replicas))
@@ -77,7 +80,7 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
         // stage to stop, and the last before Orleans waits for the grains' running calls.
         observer.Subscribe(
             "Orleans.Coord.Sessions", ServiceLifecycleStage.BecomeActive, static _ => Task.CompletedTask,
-            _ => isFirst ? _orleans.StopAsync() : CloseAsync());
+            outOfTime => isFirst ? _orleans.StopAsync() : LeaveStoreAsync(outOfTime));
     }
 
     public async ValueTask DisposeAsync()
@@ -155,6 +158,13 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
         }
     }
 
+    // The sessions' way to the log ends with this silo's part in it.
+    private async Task LeaveStoreAsync(CancellationToken outOfTime)
+    {
+        await _sessions.EndAsync(outOfTime);
+        await CloseAsync();
+    }
+
     // Runs while other silos can still be called, so that this one can hand over and clients can move to others.
     private async Task CloseAsync()
     {
@@ -186,6 +196,8 @@ internal sealed partial class ApplicationLifecycle : ILifecycleParticipant<ISilo
         : SiloOrleans(description, replicas)
     {
         public override Task<IServiceProvider> Started => Task.FromResult(services);
+
+        public override void Start() => WhileJoined(services, CancellationToken.None).Ignore();
 
         public void StopApplication() => services.GetRequiredService<IHostApplicationLifetime>().StopApplication();
     }

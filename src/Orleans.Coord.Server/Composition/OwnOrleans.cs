@@ -11,8 +11,9 @@ using Orleans.Coord.Server.Owner;
 namespace Orleans.Coord.Server.Composition;
 
 /// <summary>
-/// The Orleans that the program builds and starts itself. A replica with a disk outlives it: that replica serves
-/// ZooKeeper clients before the silo has joined its cluster, and while the silo joins again after it was dropped.
+/// An Orleans that we build and start ourselves, and again whenever the other silos drop it. A replica with a disk
+/// outlives it: that replica serves ZooKeeper clients before the silo has joined its cluster, and while it joins again.
+/// With a store, the sessions outlive it, because they are in the log.
 /// </summary>
 [System.Diagnostics.CodeAnalysis.SuppressMessage("Design", "CA1001", Justification = "StopAsync disposes the source.")]
 internal sealed partial class OwnOrleans : SiloOrleans
@@ -23,13 +24,16 @@ internal sealed partial class OwnOrleans : SiloOrleans
     private readonly ILoggerFactory _loggers;
     private readonly ILogger _logger;
     private readonly CancellationTokenSource _stop;
-    private readonly TaskCompletionSource<IServiceProvider> _started =
+    private volatile TaskCompletionSource<IServiceProvider> _joined =
         new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    private volatile string? _refusal;
 
     // The ports for other silos and for Orleans clients. They are chosen when the cluster is joined, unless the
     // settings name them.
     private int _siloPort;
     private int _gatewayPort;
+    private bool _isSiloPortTaken;
     private Task<IHost>? _built;
     private Task _services = Task.CompletedTask;
     private IHost? _host;
@@ -43,19 +47,27 @@ internal sealed partial class OwnOrleans : SiloOrleans
     {
         (_database, _loggers, _logger) = (description.Database, loggers, loggers.CreateLogger("Orleans.Coord.Silo"));
         _stop = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
+        _siloPort = description.UsualSiloPort;
         description.Security.Tls?.Logger = loggers.CreateLogger("Orleans.Coord.Tcp");
     }
 
     public override bool? IsInCluster => _host is not null;
 
-    public override Task<IServiceProvider> Started => _started.Task;
+    public override Task<IServiceProvider> Started => _joined.Task;
+
+    /// <summary>Why the last attempt to join again has failed; null if it has not.</summary>
+    public string? Refusal => _refusal;
+
+    private IPAddress ListeningAddress => Description.IsGuest
+        ? ListenAddress.ForProtected(IPAddress.Parse(Settings.SiloAddress))
+        : ListenAddress.ForSilos(Settings);
 
     // Most of Orleans' start is the creation of its services. They open no port and join nothing yet.
     public override void Prepare(SiloDescription settled)
     {
         base.Prepare(settled);
         Task<IHost> built = _built = Task.Run(Build);
-        _services = Task.Run(async () => (await built).Services.GetServices<IHostedService>());
+        _services = Task.Run(async () => { _ = (await built).Services.GetServices<IHostedService>(); });
     }
 
     public override void Start() => _staying = Task.Run(StayAsync);
@@ -70,6 +82,13 @@ internal sealed partial class OwnOrleans : SiloOrleans
             // The last member of a cluster that stops has no quorum. Each of its sessions would wait to be closed.
             Task givenUp = host.Services.GetRequiredService<LivenessTable>().GivenUp;
             await await Task.WhenAny(EndAsync(host), givenUp);
+        }
+
+        // The database may have refused this silo before it was needed.
+        await _services.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (Interlocked.Exchange(ref _built, null) is { IsCompletedSuccessfully: true } unused)
+        {
+            (await unused).Dispose();
         }
 
         _stop.Dispose();
@@ -107,19 +126,11 @@ internal sealed partial class OwnOrleans : SiloOrleans
                 await RejoinAsync();
             }
 
-            _started.SetResult(_host!.Services);
             while (true)
             {
-                await _host!.Services.GetRequiredService<OrleansEnd>().Dropped.WaitAsync(_stop.Token);
-                using (IHost old = Interlocked.Exchange(ref _host, null))
-                {
-                    await DiscardAsync(old.StopAsync);
-                }
-
-                // The old grains may not have given back their shares of the limits.
-                LocalReplica own = Replicas.Own;
-                Replicas = NewReplicas(Settings, Replicas.Refusals);
-                Replicas.Add(own);
+                await UntilDroppedAsync(_host!.Services);
+                await DiscardAsync(Interlocked.Exchange(ref _host, null));
+                RenewReplicas();
                 await RejoinAsync();
             }
         }
@@ -133,6 +144,30 @@ internal sealed partial class OwnOrleans : SiloOrleans
         }
     }
 
+    private async Task UntilDroppedAsync(IServiceProvider services)
+    {
+        using var dropped = new CancellationTokenSource();
+        Task work = WhileJoined(services, dropped.Token);
+        _joined.SetResult(services);
+        await services.GetRequiredService<OrleansEnd>().Dropped.WaitAsync(_stop.Token);
+        _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        // An owner stops writing the head first. The others cannot call it, and would not take over while it writes.
+        await dropped.CancelAsync();
+        await work;
+    }
+
+    // The old grains may not have given back their shares of the limits.
+    private void RenewReplicas()
+    {
+        LocalReplicas old = Replicas;
+        Replicas = NewReplicas(Settings, old.Refusals);
+        if (Replica is not null)
+        {
+            Replicas.Add(old.Own);
+        }
+    }
+
     private async Task RejoinAsync()
     {
         while (_host is null)
@@ -141,14 +176,23 @@ internal sealed partial class OwnOrleans : SiloOrleans
             {
                 await JoinAsync();
             }
-            catch (StartupException e)
+            catch (Exception e) when (!_stop.IsCancellationRequested)
             {
+                // Whatever the cause is, it may pass, and this process has nothing better to do than to try again.
+                _refusal = e.Message;
                 CannotRejoin(_logger, e.Message);
                 await Task.Delay(_patience, _stop.Token);
             }
         }
 
+        _refusal = null;
         Rejoined(_logger);
+    }
+
+    private static async Task DiscardAsync(IHost host)
+    {
+        await DiscardAsync(host.StopAsync);
+        await Task.Run(host.Dispose).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
     private static async Task DiscardAsync(Func<CancellationToken, Task> stop)
@@ -178,10 +222,10 @@ internal sealed partial class OwnOrleans : SiloOrleans
         }
     }
 
-    // Leaves _host empty if Orleans drops this silo before it has joined.
+    // Leaves _host empty if this silo needs another port, or if Orleans drops it before it has joined.
     private async Task JoinOnceAsync()
     {
-        await (_database?.CheckAsync().WaitAsync(_stop.Token) ?? Task.CompletedTask);
+        await (_database?.PrepareAsync(_stop.Token).WaitAsync(_stop.Token) ?? Task.CompletedTask);
         IHost host = Interlocked.Exchange(ref _built, null) is { } built ? await built : Build();
 
         // If a service cannot be created, the start below fails in the same way, and reports it.
@@ -195,7 +239,15 @@ internal sealed partial class OwnOrleans : SiloOrleans
             host.Services.GetRequiredService<IHostApplicationLifetime>().StopApplication);
         try
         {
-            if (_database is not null || PeerSecurity.IsLoopback(Settings.SiloAddress))
+            SiloAddress self = host.Services.GetRequiredService<ILocalSiloDetails>().SiloAddress;
+            if (_database is not null && !await _database.IsFreeAsync(self, _stop.Token))
+            {
+                (_isSiloPortTaken, _siloPort) = (true, 0);
+                host.Dispose();
+                return;
+            }
+
+            if (_database is null && PeerSecurity.IsLoopback(Settings.SiloAddress))
             {
                 // Such a silo has other ports at each start, so Orleans does not recognise its predecessor.
                 await host.Services.GetRequiredService<LivenessTable>().DeclareEndedAsync(_stop.Token);
@@ -221,8 +273,8 @@ internal sealed partial class OwnOrleans : SiloOrleans
                 return;
             }
 
-            throw new StartupException(
-                $"The Orleans cluster {Settings.ClusterId} could not be joined: {e.Message}", e);
+            string others = Description.IsGuest ? "The other replicas of" : "The Orleans cluster";
+            throw new StartupException($"{others} {Settings.ClusterId} could not be joined: {e.Message}", e);
         }
 
         _host = host;
@@ -232,7 +284,7 @@ internal sealed partial class OwnOrleans : SiloOrleans
     // Orleans would log a stack trace without the setting or the port.
     private int PortOf(string setting, int chosen, int last)
     {
-        IPAddress address = ListenAddress.ForSilos(Settings);
+        IPAddress address = ListeningAddress;
         int wanted = chosen == 0 ? last : chosen;
         return FreePorts.IsFree(wanted, address) ? wanted
             : chosen == 0 ? FreePorts.Find()
@@ -243,8 +295,12 @@ internal sealed partial class OwnOrleans : SiloOrleans
 
     private IHost Build()
     {
-        _siloPort = PortOf(nameof(Settings.SiloPort), Settings.SiloPort, _siloPort);
-        _gatewayPort = PortOf(nameof(Settings.GrainClientPort), Settings.GrainClientPort, _gatewayPort);
+        _siloPort = PortOf(nameof(Settings.SiloPort), _isSiloPortTaken ? 0 : Settings.SiloPort, _siloPort);
+        if (!Description.IsGuest)
+        {
+            _gatewayPort = PortOf(nameof(Settings.GrainClientPort), Settings.GrainClientPort, _gatewayPort);
+        }
+
         HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(new HostApplicationBuilderSettings
         {
             DisableDefaults = true,
@@ -252,15 +308,27 @@ internal sealed partial class OwnOrleans : SiloOrleans
             ContentRootPath = Path.GetPathRoot(AppContext.BaseDirectory),
         });
         builder.Services.AddSingleton(_loggers).AddSingleton<SiloOrleans>(this);
-        // The silo belongs to this program and ends with it, so Orleans must not handle signals.
+        // The silo ends with the program or the application, so Orleans must not handle signals.
         builder.Services.AddSingleton<IHostLifetime, NoLifetime>();
-        var end = new OrleansEnd(_loggers, canRejoin: _database is null);
+        var end = new OrleansEnd(_loggers, hasDisk: _database is null);
         builder.Services.AddSingleton(end).AddSingleton<IFatalErrorHandler>(end);
         builder.UseOrleans(silo =>
         {
             silo.Configure<ClusterOptions>(options => options.ClusterId = options.ServiceId = Settings.ClusterId)
-                .Configure<EndpointOptions>(ConfigureEndpoints)
-                .UseCoordMembershipTimings();
+                .Configure<EndpointOptions>(ConfigureEndpoints);
+            if (Description.IsGuest)
+            {
+                // Orleans also finds the application's grains, which belong to its own Orleans. And the probes keep
+                // Orleans' patience, because an application pauses more often than the program does.
+                silo.Services.PostConfigure<GrainTypeOptions>(static types => types.Classes.RemoveWhere(
+                    static type => type.Assembly != typeof(LocalReplicas).Assembly
+                        && type.Assembly != typeof(Silo).Assembly));
+            }
+            else
+            {
+                silo.UseCoordMembershipTimings();
+            }
+
             OrleansDefaults.AddKeepAlive(silo.Services);
             if (_database is null)
             {
@@ -297,8 +365,8 @@ internal sealed partial class OwnOrleans : SiloOrleans
         options.AdvertisedIPAddress = IPAddress.Parse(Settings.SiloAddress);
         options.SiloPort = _siloPort;
         options.GatewayPort = _gatewayPort;
-        options.SiloListeningEndpoint = new IPEndPoint(ListenAddress.ForSilos(Settings), _siloPort);
-        options.GatewayListeningEndpoint = new IPEndPoint(Description.GrainClientAddress, _gatewayPort);
+        options.SiloListeningEndpoint = new IPEndPoint(ListeningAddress, _siloPort);
+        options.GatewayListeningEndpoint = _gatewayPort == 0 ? null : new(Description.GrainClientAddress, _gatewayPort);
     }
 
     private void Stopped()

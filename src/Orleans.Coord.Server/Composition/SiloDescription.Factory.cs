@@ -65,6 +65,20 @@ internal sealed partial record SiloDescription
         return way == Ways.ProgramWithStore ? description.WithPortForKeylessClients() : description;
     }
 
+    /// <summary>The same silo of <c>AddCoord</c>, with an Orleans of its own and no port for Orleans clients.</summary>
+    /// <param name="database">Has the log and the table of silos.</param>
+    /// <param name="cluster">The id of the cluster, and of its service.</param>
+    /// <param name="address">Where the other silos reach this one.</param>
+    /// <param name="port">Their port; 0 for <paramref name="usualPort"/>, or any free one if that is taken.</param>
+    /// <param name="usualPort">0 for none.</param>
+    public SiloDescription AsGuest(
+        IClusterDatabase database, string cluster, IPAddress address, int port, int usualPort) => this with
+        {
+            Database = database,
+            UsualSiloPort = usualPort,
+            Settings = Settings with { ClusterId = cluster, SiloAddress = address.ToString(), SiloPort = port },
+        };
+
     /// <summary>Makes the parts of a silo whose id is settled: the place of its log, and its Orleans.</summary>
     /// <param name="application">The application's Orleans; null if there is none.</param>
     /// <param name="loggers">For both.</param>

@@ -40,7 +40,7 @@ internal sealed partial record SiloDescription
     /// <summary>The members and their addresses, once <see cref="SettleAsync"/> has found them.</summary>
     public Members? Members { get; private init; }
 
-    /// <summary>The database of <c>Coord:Database</c>; null for none.</summary>
+    /// <summary>The database that has the log and the table of silos; null for none.</summary>
     public IClusterDatabase? Database { get; private init; }
 
     /// <summary>Whether Orleans starts after the replica. With a store, the log needs Orleans instead.</summary>
@@ -49,8 +49,14 @@ internal sealed partial record SiloDescription
     /// <summary>Whether Orleans keeps its table of silos in the tree.</summary>
     public bool HasTableInTree => Way.IsIn(Ways.Program | Ways.UseCoordCluster);
 
-    /// <summary>Whether the program starts Orleans itself.</summary>
-    public bool HasOwnOrleans => Way.IsIn(Ways.OwnOrleans);
+    /// <summary>Whether we start Orleans ourselves.</summary>
+    public bool HasOwnOrleans => Way.IsIn(Ways.OwnOrleans) || IsGuest;
+
+    /// <summary>Whether it runs in an application's process, in a host of its own (<see cref="GuestSilo"/>).</summary>
+    public bool IsGuest => Way == Ways.AddCoord && Database is not null;
+
+    /// <summary>The port for other silos that it takes if that is free, and the settings name none.</summary>
+    public int UsualSiloPort { get; private init; }
 
     /// <summary>Whether it runs members of namespaces. They need Orleans and a disk.</summary>
     public bool CarriesNamespaces => Way.IsIn(Ways.Grid);

@@ -1,6 +1,7 @@
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Runtime.Silo;
+using Orleans.Coord.Server.Owner;
 
 namespace Orleans.Coord.Server.Composition;
 
@@ -29,11 +30,21 @@ internal abstract class SiloOrleans(SiloDescription description, LocalReplicas r
     /// <summary>Whether the silo is in its Orleans cluster now; null if the application joins it.</summary>
     public virtual bool? IsInCluster => null;
 
-    /// <summary>Orleans' services. The program's own Orleans has them once it has joined its cluster.</summary>
+    /// <summary>Orleans' services. Of our own Orleans, those of the one in the cluster now, or of the next.</summary>
     public abstract Task<IServiceProvider> Started { get; }
 
     /// <summary>Completes if Orleans ends by itself, and the silo must end with it.</summary>
     public Task<Exception> Failure => _failure.Task;
+
+    /// <summary>What this process knows of a log in a store.</summary>
+    public SiloMemory Memory { get; } = new();
+
+    /// <summary>
+    /// Work that begins each time the silo has joined its cluster. Its token is cancelled if Orleans drops the silo,
+    /// and that Orleans ends only after the work.
+    /// </summary>
+    public Func<IServiceProvider, CancellationToken, Task> WhileJoined { get; set; } =
+        static (_, _) => Task.CompletedTask;
 
     protected CoordSettings Settings => Description.Settings;
 
@@ -66,10 +77,8 @@ internal abstract class SiloOrleans(SiloDescription description, LocalReplicas r
         });
     }
 
-    /// <summary>Starts Orleans, unless the application does.</summary>
-    public virtual void Start()
-    {
-    }
+    /// <summary>Starts Orleans, unless the application has done so, and then <see cref="WhileJoined"/>.</summary>
+    public abstract void Start();
 
     /// <summary>
     /// Fails the running grain calls, because Orleans would wait for their answers. Then stops Orleans, unless the

@@ -55,6 +55,8 @@ internal static partial class SiloServices
         }
 
         WhileActive(silo, MemberIds.LearnAsync);
+        silo.Services.AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(
+            static services => new SessionsEnd(services.GetService<CarriedSessions>()));
     }
 
     private static void WhileActive(ISiloBuilder silo, Func<IServiceProvider, CancellationToken, Task> run) =>
@@ -76,6 +78,12 @@ internal static partial class SiloServices
         "A background task of this silo has ended, so it may miss changes of members or namespaces. Restart the silo, "
         + "and please report it with the exception")]
     private static partial void Failed(ILogger logger, Exception e);
+
+    // The program has no sessions of an application.
+    private sealed class SessionsEnd(CarriedSessions? sessions) : ILifecycleParticipant<ISiloLifecycle>
+    {
+        public void Participate(ISiloLifecycle observer) => sessions?.EndWith(observer);
+    }
 
     // Its stage stops first, while grain calls still work, so that leaders can hand over.
     private sealed class ActiveTask(Func<CancellationToken, Task> run)

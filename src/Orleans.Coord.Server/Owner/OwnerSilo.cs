@@ -31,7 +31,8 @@ internal sealed class OwnerSilo : IOwnerSilo
     private readonly ILogger _logger;
     private readonly OwnerNote _own;
     private readonly Ownership _ownership;
-    private readonly SharedOwnerClock _clock = new();
+    private readonly SiloMemory _memory;
+    private readonly SharedOwnerClock _clock;
     private readonly SemaphoreSlim _doubts = new(0);
     private readonly TaskCompletionSource _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly SnapshotImport? _import;
@@ -40,14 +41,14 @@ internal sealed class OwnerSilo : IOwnerSilo
     private volatile string? _waits;
     private volatile string? _filtered;
     private volatile string? _wrongImport;
-    private volatile LogMemory _memory = LogMemory.None;
     private ApplicationStore? _store;
     private StoredRecord? _record;
     private Task _firstFilterCheck = Task.CompletedTask;
     private Task? _firstAnswer;
 
-    public OwnerSilo(CoordSettings settings, IServiceProvider services, ILoggerFactory loggers)
+    public OwnerSilo(CoordSettings settings, SiloMemory memory, IServiceProvider services, ILoggerFactory loggers)
     {
+        (_memory, _clock) = (memory, memory.Clock);
         (_settings, _loggers, _logger) = (settings, loggers, loggers.CreateLogger(OwnerLog.Category));
         _replicas = services.GetRequiredService<LocalReplicas>();
         _grains = services.GetRequiredService<IGrainFactory>();
@@ -85,11 +86,11 @@ internal sealed class OwnerSilo : IOwnerSilo
     public OwnerReport Report()
     {
         OwnerTerm? serving = _serving;
-        HeadMark newest = serving?.Written ?? _memory.Newest;
+        HeadMark newest = serving?.Written ?? _memory.Log.Newest;
         return new(
             serving is null ? 0 : newest.Epoch, serving?.QuietMs ?? 0, newest.Epoch, newest.Sequence, _own.Level,
-            serving?.IsFull == true, serving is null ? _memory.ServedEpoch : newest.Epoch, ReplicaPump.Now().WallMs,
-            _clock.KnownMs);
+            serving?.IsFull == true, serving is null ? _memory.Log.ServedEpoch : newest.Epoch,
+            ReplicaPump.Now().WallMs, _clock.KnownMs);
     }
 
     public Task WaitForOwnerAsync(CancellationToken cancelled) => _route.WaitAsync(cancelled);
@@ -108,6 +109,9 @@ internal sealed class OwnerSilo : IOwnerSilo
     public async Task RunAsync(ApplicationStore store, CancellationToken stop)
     {
         _store = store;
+
+        // An earlier silo of this process counts like another one that has answered.
+        _ownership.Asked([_memory.Log]);
         store.Refused = error => _answered.TrySetException(error);
         try
         {
@@ -127,7 +131,7 @@ internal sealed class OwnerSilo : IOwnerSilo
                     OwnershipAction.Ask => AskAsync(stop),
                     _ => OwnAsync(store, stop),
                 });
-                _memory = _ownership.Memory;
+                _memory.Log = _ownership.Memory;
                 TellWhyItWaits();
             }
         }
@@ -316,7 +320,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
 
         await term.ReleaseAsync();
-        _memory = _memory.With(MemoryOf(Report())!);
+        _memory.Log = _memory.Log.With(MemoryOf(Report())!);
         bool hasServed = Interlocked.Exchange(ref _serving, null) is not null;
         if (hasServed)
         {

@@ -24,8 +24,11 @@ internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans,
     private readonly string? _folder =
         description.Environment.IsEmbedded ? null : Path.GetFullPath(description.Settings.DataDirectory);
 
+    // The first answer of an owner, to whichever silo of this process it comes.
+    private readonly TaskCompletionSource _answered = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     private volatile OwnerSilo? _silo;
-    private Task _running = Task.CompletedTask;
+    private volatile Task _running = Task.CompletedTask;
     private Task? _closing;
 
     public RunningSilo? Replica => _silo?.Serving;
@@ -39,7 +42,9 @@ internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans,
     string IMovingReplica.Elsewhere =>
         Trouble ?? $"The silo at {_silo!.Route.Owner?.Endpoint.Address} owns the log. Ask at its admin port";
 
-    private string? Trouble => _silo is { } silo ? silo.Trouble : "This silo has not joined its Orleans cluster yet.";
+    private string? Trouble => orleans.IsInCluster != false && _silo is { } silo
+        ? silo.Trouble
+        : "This silo has not joined its Orleans cluster yet.";
 
     public Task OpenAsync()
     {
@@ -48,6 +53,7 @@ internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans,
             StoreMark.Write(_folder);
         }
 
+        orleans.WhileJoined = TakePartAsync;
         Gateway = !description.Environment.HasGateway ? null : SiloGateway.CreateCarrier(
             description.Settings, new OwnerCarrier(() => _silo!), this,
             AdminAuthority.Of(description.Settings, _folder, () => Replica?.Replica), description.Environment, loggers);
@@ -63,13 +69,11 @@ internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans,
 
     public async Task<(long Zxid, int Znodes)?> ServeAsync(CancellationToken cancelled)
     {
-        IServiceProvider services = await orleans.Started.WaitAsync(cancelled);
-        OwnerSilo silo = _silo = services.GetRequiredService<OwnerSilo>();
-        _running = RunAsync(silo, services.GetRequiredService<ApplicationStore>());
+        await orleans.Started.WaitAsync(cancelled);
         await SiloGateway.BindAsync(Gateway?.StartAsync(cancelled) ?? Task.CompletedTask);
         try
         {
-            await await Task.WhenAny(silo.Answered, Failure).WaitAsync(cancelled);
+            await await Task.WhenAny(_answered.Task, Failure).WaitAsync(cancelled);
         }
         catch (CoordServerException e)
         {
@@ -104,13 +108,23 @@ internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans,
 
     private PidFile? Pid => _folder is null ? null : new(_folder);
 
-    private async Task RunAsync(OwnerSilo silo, ApplicationStore store)
+    private Task TakePartAsync(IServiceProvider services, CancellationToken dropped)
     {
-        Task running = Task.Run(() => silo.RunAsync(store, _stop.Token));
+        OwnerSilo silo = _silo = services.GetRequiredService<OwnerSilo>();
+        _ = silo.Answered.ContinueWith(
+            _answered.TrySetFromTask, CancellationToken.None, TaskContinuationOptions.NotOnCanceled,
+            TaskScheduler.Default);
+        return _running = RunAsync(silo, services.GetRequiredService<ApplicationStore>(), dropped);
+    }
+
+    private async Task RunAsync(OwnerSilo silo, ApplicationStore store, CancellationToken dropped)
+    {
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, dropped);
+        Task running = Task.Run(() => silo.RunAsync(store, end.Token), CancellationToken.None);
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (running.Exception?.InnerException is { } failure)
         {
-            _failure.SetResult(failure);
+            _failure.TrySetResult(failure);
         }
     }
 
@@ -118,6 +132,7 @@ internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans,
     {
         await _stop.CancelAsync();
         await _running;
+        _answered.TrySetCanceled(CancellationToken.None);
         await (Gateway?.DisposeAsync() ?? default);
     }
 }

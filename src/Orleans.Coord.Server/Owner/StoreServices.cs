@@ -2,9 +2,11 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Coord.Client.Grains;
 using Orleans.Coord.Grains.Owner;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Server.Clustered;
+using Orleans.Coord.Server.Composition;
 using Orleans.Storage;
 
 namespace Orleans.Coord.Server.Owner;
@@ -25,12 +27,14 @@ internal static class StoreServices
         start.TakeOver(silo.Services, name);
         RecordSerializer.Register(silo.Services, name);
 
-        // A fail-over or a full pool of 15 s then costs no lock. This comes first, so the application's choice wins.
-        silo.Services.Insert(0, ServiceDescriptor.Singleton(
-            new GrainClientSetup(static options => options.SessionTimeout = TimeSpan.FromSeconds(30))));
+        // A fail-over or a full pool of 15 s then costs no lock.
         silo.Services
+            .AddSingleton(new GrainClientSetup(
+                static options => options.SessionTimeout = TimeSpan.FromSeconds(30), IsDefault: true))
             // The admin port is the silo's. It passes requests on to the replica while this silo owns the log.
-            .AddSingleton(services => new OwnerSilo(settings with { AdminPort = 0 }, services, loggersOf(services)))
+            .AddSingleton(services => new OwnerSilo(
+                settings with { AdminPort = 0 }, services.GetRequiredService<SiloOrleans>().Memory, services,
+                loggersOf(services)))
             .AddSingleton<IOwnerSilo>(static services => services.GetRequiredService<OwnerSilo>())
             .AddSingleton(services =>
                 FindStore(services, name, settings, start, loggersOf(services).CreateLogger(OwnerLog.Category)));

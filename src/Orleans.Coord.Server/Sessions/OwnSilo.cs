@@ -33,7 +33,7 @@ internal sealed class OwnSilo(LocalReplicas replicas, IServiceProvider services)
 
         OwnerRoute route = silo.Route;
         return !silo.Self.Equals(route.Owner) && await route.ConnectAsync(socket: null, cancellationToken) is { } link
-            ? GrainConnection.Run(link, route.Ends)
+            ? GrainConnection.Run(link, services, route.Ends)
             : TryConnect(replicas.Own) ?? throw new IOException(silo.Trouble?.TrimEnd('.') ?? "the log has moved");
     }
 

@@ -13,6 +13,7 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
     public const int AdminPort = 8080;
 
     private static readonly TimeSpan _stopTimeout = TimeSpan.FromMinutes(3);
+    private static readonly string[] _lastWords = ["I have been told I am dead", "The others have declared it dead"];
     private static readonly HttpClient _http =
         new(new SocketsHttpHandler { UseProxy = false }) { Timeout = TimeSpan.FromSeconds(3) };
 
@@ -51,9 +52,26 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
     /// <summary>The file with all that it has printed.</summary>
     public string Log => Path.Combine(options.Logs, $"silo{Id}.log");
 
-    public bool IsRunning => ProcessId is not null;
+    public bool IsRunning => _process is { HasExited: false };
 
-    public int? ProcessId => _process is { HasExited: false } process ? process.Id : null;
+    /// <summary>The silo's process. If that is process 1 of a namespace, we have started its parent.</summary>
+    public int? ProcessId
+    {
+        get
+        {
+            while (_process is { HasExited: false } process)
+            {
+                if ((options.HasCall ? ChildOf(process) : process.Id) is { } pid)
+                {
+                    return pid;
+                }
+
+                Thread.Sleep(5);
+            }
+
+            return null;
+        }
+    }
 
     public int Starts { get; private set; }
 
@@ -81,8 +99,8 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
                 OwnEnds++;
                 Keep($"--- ended by itself with code {ended.ExitCode}");
 
-                // Orleans ends an application's silo that it has declared dead. Our program joins again instead.
-                Complaint ??= options.IsApplication && _isDeclaredDead
+                // Orleans ends an application's silo that it has declared dead. Our own silos join again instead.
+                Complaint ??= options is { IsApplication: true, HasCall: false } && _isDeclaredDead
                     ? null
                     : $"member {Id} ended by itself with code {ended.ExitCode}";
             }
@@ -202,7 +220,7 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
             return;
         }
 
-        if (line?.Contains("I have been told I am dead", StringComparison.Ordinal) == true)
+        if (line is not null && _lastWords.Any(words => line.Contains(words, StringComparison.Ordinal)))
         {
             _isDeclaredDead = true;
             Stated?.Invoke(new Fact(Id, Bystanders.DeclaredDead, 0, Stopwatch.GetTimestamp(), "-", 0));
@@ -212,6 +230,20 @@ internal sealed class Member(int id, Options options, Network network, MemberDis
         {
             File.AppendAllText(
                 Log, string.Create(CultureInfo.InvariantCulture, $"{DateTime.UtcNow:HH:mm:ss.fff} {line}\n"));
+        }
+    }
+
+    // Null before the parent has forked, and while it ends.
+    private static int? ChildOf(Process parent)
+    {
+        try
+        {
+            string children = File.ReadAllText($"/proc/{parent.Id}/task/{parent.Id}/children");
+            return int.TryParse(children, CultureInfo.InvariantCulture, out int child) ? child : null;
+        }
+        catch (IOException)
+        {
+            return null;
         }
     }
 

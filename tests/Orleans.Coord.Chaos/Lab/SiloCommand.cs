@@ -97,7 +97,9 @@ internal static class SiloCommand
             ],
         };
         string[] mishaps = options.IsApplication ? [$"blockSeconds={options.BlockSeconds}"] : [];
-        string[] words = [.. network.Launcher(member.Id), .. arguments, .. mishaps];
+        // As in a container. Linux drops the signals with which process 1 would end itself.
+        string[] asFirst = options.HasCall ? ["unshare", "--pid", "--fork", "--mount-proc", "--kill-child"] : [];
+        string[] words = [.. asFirst, .. network.Launcher(member.Id), .. arguments, .. mishaps];
         var start = new ProcessStartInfo(words[0], words[1..])
         {
             RedirectStandardOutput = true,

@@ -287,7 +287,16 @@ public sealed class ModesTests : IAsyncLifetime
 
         public string Name => "memory";
 
-        public Task CheckAsync() => Task.CompletedTask;
+        public Task PrepareAsync(CancellationToken cancelled) => Task.CompletedTask;
+
+        public Task<bool> IsFreeAsync(Orleans.Runtime.SiloAddress silo, CancellationToken cancelled) =>
+            Task.FromResult(true);
+
+        public void NoteSession(long sessionId) => throw new NotSupportedException("The program has no session.");
+
+        public Task<DateTimeOffset> ReadClockAsync() => Task.FromResult(DateTimeOffset.UtcNow);
+
+        public long[] TakeLeftSessions() => [];
 
         public Task UntilItAnswersAsync(Func<Task> work, CancellationToken cancelled) => work();
 

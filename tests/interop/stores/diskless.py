@@ -80,6 +80,21 @@ def test_owner(database):
 
 
 @suite.long_only
+def test_rejoin(database):
+    """an owner that is declared dead joins again in the same process, and no write or session is lost"""
+    assert coord("init-db", "--set", database.setting())[0] == 0
+    with membership.Group([database.setting(), "Coord:ClusterId=again", "Coord:ReconfigEnabled=false"]) as group:
+        group.silo = Silo
+        silos = [group.add(number) for number in (1, 2)]
+        group.wait(lambda: all(silo.answers("/readyz") for silo in silos), "both silos to be ready")
+        with membership.Load(group):
+            database.query("UPDATE coord_silo SET status = 6; UPDATE coord_cluster SET version = version + 1")
+            group.wait(lambda: all(silo.says("[460]") for silo in silos), "both silos to join again")
+            owner_of(group)
+        assert [silo.stop() for silo in silos] == [0, 0]
+
+
+@suite.long_only
 def test_initialize_at_once(database):
     """three init-db at once, as three pods start them, all succeed"""
     for number in range(3):

@@ -133,6 +133,9 @@ class Service:
     def await_each(self, *duties):
         """Waits until each silo has done these things anew."""
         since = time.monotonic_ns()
+        if self.arguments["store"].startswith("call"):
+            # That silo has a host of its own, so the application reaches no znode grain.
+            duties = [duty for duty in duties if duty != "by-grain"]
         for silo, duty in itertools.product(self.silos, duties):
             self.wait(lambda: silo.has_done(duty, since), f"{duty} at {silo}")
 

@@ -2,12 +2,18 @@ using System.Net;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
+using Orleans.Configuration;
 using Orleans.Coord.Client;
+using Orleans.Coord.Grains;
 using Orleans.Coord.Grains.Clustering;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Server.Composition;
 
 namespace Orleans.Coord.Server.Clustered;
+
+/// <summary>Whether the clustering has its own reason to write no vote against a silo.</summary>
+internal delegate bool SparesSilo(SiloAddress silo);
 
 /// <summary>
 /// Orleans' membership table, through which no silo is voted against unless <see cref="Liveness"/> agrees.
@@ -37,19 +43,20 @@ internal sealed partial class LivenessTable(
     /// <summary>Null unless the table is in the silos' own group.</summary>
     public RootGroup? Group { get; init; }
 
+    /// <summary>The time-out of Orleans' probes, if there is no <see cref="Group"/>.</summary>
+    public TimeSpan Probe { get; init; } = MembershipTimings.Probe;
+
     /// <summary>Learns that the table has lost this silo. Orleans ignores that, but new silos cannot find it.</summary>
     public Action<string>? Lost { get; init; }
 
-    /// <summary>Whether the clustering has its own reason to write no vote against a silo.</summary>
-    public Func<SiloAddress, bool>? Spares { get; init; }
+    /// <inheritdoc cref="SparesSilo"/>
+    public SparesSilo? Spares { get; init; }
 
     /// <summary>Completes if this silo stops, and has found no quorum to tell the table so.</summary>
     public Task GivenUp => _givenUp.Task;
 
     /// <summary>Puts this class in front of the table that the clustering has registered.</summary>
-    public static void Use(
-        IServiceCollection services, Func<IServiceProvider, ILoggerFactory> loggersOf,
-        Func<IServiceProvider, Func<SiloAddress, bool>>? spares = null)
+    public static void Use(IServiceCollection services, Func<IServiceProvider, ILoggerFactory> loggersOf)
     {
         ServiceDescriptor table = services.Last(static service => service.ServiceType == typeof(IMembershipTable));
         services.Remove(table);
@@ -70,16 +77,17 @@ internal sealed partial class LivenessTable(
             {
                 Self = provider.GetRequiredService<ILocalSiloDetails>().SiloAddress,
                 Group = provider.GetService<RootGroup>(),
+                Probe = provider.GetRequiredService<IOptions<ClusterMembershipOptions>>().Value.ProbeTimeout,
                 // An application's Orleans cannot be started again.
                 Lost = provider.GetService<OrleansEnd>() is { } end ? end.Drop : null,
-                Spares = spares?.Invoke(provider),
+                Spares = provider.GetService<SparesSilo>(),
             };
         });
         services.AddSingleton<IMembershipTable>(static provider => provider.GetRequiredService<LivenessTable>());
     }
 
     /// <summary>
-    /// Declares the silos of this machine dead whose processes have ended. Orleans waits about 20 seconds for their
+    /// Declares the silos on this machine's loopback dead that have ended. Orleans waits about 20 seconds for their
     /// answers before a new silo may join, because a new one usually has another port.
     /// </summary>
     public async Task DeclareEndedAsync(CancellationToken cancelled)
@@ -160,13 +168,11 @@ internal sealed partial class LivenessTable(
 
     public Task DeleteMembershipTableEntries(string clusterId) => stored.DeleteMembershipTableEntriesAsync(clusterId);
 
-    // A free port alone proves nothing. Some machines can bind any address, and each has its own loopback.
+    // A free port alone proves nothing. Each machine has its own loopback, and two containers can share any address.
     private bool HasEndedHere(MembershipEntry silo)
     {
         IPEndPoint address = silo.SiloAddress.Endpoint;
-        bool isHere = IPAddress.IsLoopback(address.Address)
-            ? silo.HostName == Dns.GetHostName()
-            : address.Address.Equals(Self.Endpoint.Address);
+        bool isHere = IPAddress.IsLoopback(address.Address) && silo.HostName == Dns.GetHostName();
         return isHere && silo.Status == SiloStatus.Active && liveness.MayDeclareDead(
             silo.SiloAddress, FreePorts.IsFree(address.Port, address.Address) ? Signs.ProcessGone : Signs.None);
     }
@@ -201,25 +207,21 @@ internal sealed partial class LivenessTable(
 
     private async Task<T> CallAsync<T>(Func<Task<T>> call, T instead)
     {
-        if (Group is null)
-        {
-            return await call();
-        }
-
         if (GivenUp.IsCompleted)
         {
             return instead;
         }
 
         long began = time.GetTimestamp();
+        (TimeSpan probe, CancellationToken stopping) = (Group?.Probe ?? Probe, Group?.Stopping ?? default);
         Task<T> running = call();
-        await ((Task)running).WaitAsync(Group.Stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!running.IsCompletedSuccessfully || time.GetElapsedTime(began) > Group.Probe)
+        await ((Task)running).WaitAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!running.IsCompletedSuccessfully || time.GetElapsedTime(began) > probe)
         {
-            liveness.NoteOutage(Group.Probe, time.GetElapsedTime(0));
+            liveness.NoteOutage(probe, time.GetElapsedTime(0));
         }
 
-        if (!Group.Stopping.IsCancellationRequested)
+        if (!stopping.IsCancellationRequested)
         {
             return await running;
         }

@@ -1,29 +1,39 @@
-using System.Diagnostics;
 using Microsoft.Extensions.Logging;
-using Orleans.Coord.Runtime.Figures;
 
 namespace Orleans.Coord.Server.Clustered;
 
 /// <summary>
-/// Decides what happens when Orleans cannot continue, usually because the other silos have declared this one dead.
-/// Orleans itself would end the process, with hundreds of lines of stack traces.
+/// Learns that an Orleans of our own cannot continue, usually because the other silos have declared it dead. Orleans
+/// itself would end the process. We build a new one instead.
 /// </summary>
-/// <param name="loggers">Flushed before the process ends.</param>
-/// <param name="canRejoin">Whether the replica works without Orleans. If not, the process ends.</param>
-internal sealed partial class OrleansEnd(ILoggerFactory loggers, bool canRejoin) : IFatalErrorHandler
+/// <param name="loggers">Learn the reason.</param>
+/// <param name="hasDisk">Whether the replica works without Orleans.</param>
+internal sealed partial class OrleansEnd(ILoggerFactory loggers, bool hasDisk) : IFatalErrorHandler
 {
+    /// <summary>The usual reason.</summary>
+    public const string DeclaredDead = "The others have declared it dead.";
+
     private readonly ILogger _logger = loggers.CreateLogger("Orleans.Coord.Silo");
     private readonly TaskCompletionSource _dropped = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>Completes when this silo must join the cluster again.</summary>
     public Task Dropped => _dropped.Task;
 
-    /// <summary>Completes <see cref="Dropped"/>, if this silo can join again.</summary>
+    /// <summary>Completes <see cref="Dropped"/>.</summary>
     public void Drop(string reason)
     {
-        if (canRejoin && _dropped.TrySetResult())
+        if (!_dropped.TrySetResult())
+        {
+            return;
+        }
+
+        if (hasDisk)
         {
             Rejoins(_logger, reason);
+        }
+        else
+        {
+            RejoinsStore(_logger, reason);
         }
     }
 
@@ -35,17 +45,7 @@ internal sealed partial class OrleansEnd(ILoggerFactory loggers, bool canRejoin)
     {
         // Orleans adds its whole table of members.
         string reason = exception?.Message ?? context?.Split(" Membership:")[0].Split("Reason: ")[^1] ?? "unknown.";
-        if (canRejoin)
-        {
-            Drop(reason);
-            return;
-        }
-
-        SiloLog.OrleansEnded(_logger, reason);
-        loggers.Dispose();
-        // Ends at once, because another silo may already own the log.
-        using var self = Process.GetCurrentProcess();
-        self.Kill();
+        Drop(!hasDisk && reason.Contains("this silo as Dead", StringComparison.Ordinal) ? DeclaredDead : reason);
     }
 
     [LoggerMessage(
@@ -53,4 +53,10 @@ internal sealed partial class OrleansEnd(ILoggerFactory loggers, bool canRejoin)
         "Orleans has dropped this silo: {Reason} The silo joins the cluster again. Meanwhile it serves ZooKeeper "
         + "clients, but no Orleans clients. If this happens again, check the machine's load and its network")]
     private static partial void Rejoins(ILogger logger, string reason);
+
+    [LoggerMessage(
+        1302, LogLevel.Warning,
+        "This replica has lost its place among the others: {Reason} It joins them again, and keeps its locks if its "
+        + "session lasts until then. If this happens again, check for long pauses of the process, and its network")]
+    private static partial void RejoinsStore(ILogger logger, string reason);
 }

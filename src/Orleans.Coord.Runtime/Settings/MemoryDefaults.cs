@@ -39,7 +39,12 @@ internal static class MemoryDefaults
                 settings, Convert.ChangeType(fitted, setting.Property.PropertyType, CultureInfo.InvariantCulture));
         }
 
-        return settings;
+        // A store's default is a fixed size, which a small container may not have.
+        bool hasStoreDefault = !isGiven(nameof(settings.MaxTreeBytes))
+            && settings.MaxTreeBytes == SettingDefaults.InStore.MaxTreeBytes && !settings.IsOfNamespace;
+        return hasStoreDefault
+            ? settings with { MaxTreeBytes = Math.Min(settings.MaxTreeBytes, TreeMemory.LimitFor(setting: 0, memory)) }
+            : settings;
     }
 
     /// <summary>Tells the operator of a silo with little memory which values it uses, and if they cannot fit.</summary>

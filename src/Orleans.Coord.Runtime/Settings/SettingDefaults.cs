@@ -7,13 +7,13 @@ internal static class SettingDefaults
 {
     /// <summary>
     /// For a log in a store. A new owner reads the snapshot and the log after it while the holders' sessions run out.
-    /// So all of it is small.
+    /// So all of it is small. The tree has room for 10,000 tenants, each with two jobs and a singleton.
     /// </summary>
     public static CoordSettings InStore => new()
     {
         SegmentBytes = 2 << 20,
         SnapshotLogBytes = 2 << 20,
-        MaxTreeBytes = 16 << 20,
+        MaxTreeBytes = 64 << 20,
         DiskReserveBytes = 0,
     };
 

@@ -50,4 +50,28 @@ public static class CoordHealthChecksBuilderExtensions
             failureStatus ?? HealthStatus.Degraded,
             tags));
     }
+
+    /// <summary>
+    /// Adds a check that fails while one of the application's singletons or leader services fails or cannot run. An
+    /// application that has any gets it by default, so call this only for another name, status or tags. All hosts of a
+    /// singleton fail it together, so do not restart them or take them out of service for it.
+    /// </summary>
+    /// <param name="builder">The application's health checks.</param>
+    /// <param name="name">The check's name.</param>
+    /// <param name="failureStatus">What to report when it fails; null for degraded.</param>
+    /// <param name="tags">Tags to select checks by; null for none.</param>
+    public static IHealthChecksBuilder AddCoordSingletons(
+        this IHealthChecksBuilder builder,
+        string name = SingletonsHealthCheck.Name,
+        HealthStatus? failureStatus = null,
+        IEnumerable<string>? tags = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        builder.Services.AddSingleton(new SingletonsHealthCheck.Added());
+        return builder.Add(new HealthCheckRegistration(
+            name,
+            static provider => new SingletonsHealthCheck(provider.GetService<WorkHost>()),
+            failureStatus ?? HealthStatus.Degraded,
+            tags));
+    }
 }

@@ -6,7 +6,8 @@ namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
 /// A hosted service that works in only one of many processes at a time: the leader. The others wait, and one takes over
-/// when the leader stops, loses its session or ends its term. It uses the client's log.
+/// when the leader stops, loses its session or ends its term. A host on standby does not stand. It uses the client's
+/// log.
 /// </summary>
 /// <remarks>
 /// When the host stops, all of its leader services are cancelled together. They hand over before any service's
@@ -14,13 +15,17 @@ namespace Orleans.Coord.Client.Hosting;
 /// </remarks>
 /// <param name="source">Provides the sessions.</param>
 /// <param name="path">The election's path, the same for all candidates.</param>
-/// <param name="candidate">This candidate's name, which others can read. Null for the machine's name.</param>
+/// <param name="candidate">This candidate's name, which others can read. Null for the process's name, such as
+/// <c>Shop on web-1, pid 4711</c>.</param>
 public abstract class LeaderBackgroundService(CoordDataSource source, string path, string? candidate = null)
     : BackgroundService, IHostedLifecycleService
 {
     private readonly HostStop _hostStop = new();
-    private readonly string _candidate = candidate ?? Environment.MachineName;
+    private readonly string _candidate = candidate ?? ThisProcess.Name;
     private ILogger _log = NullLogger.Instance;
+
+    private LeaderStatus Status =>
+        field ??= new(new(GetType().Name, path), source.Options.TimeProvider, () => _hostStop.Work?.Publish());
 
     /// <summary>How the election names its znodes. Override it to share the election with another library.</summary>
     protected virtual LockLayout Layout => LockLayout.Kazoo;
@@ -28,23 +33,24 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     /// <summary>Leads for one term. It is called again for each term, until the application stops.</summary>
     /// <param name="leadership">Pass its fencing token with every write to another store.</param>
     /// <param name="lost">Cancelled when the leadership is lost, before another candidate can have it, or when the
-    /// application stops. Return at once then. If you return earlier, this candidate resigns, and runs for leader again
-    /// behind the others. After terms that end quickly it waits first, from 0.1 s up to 10 s.</param>
+    /// application stops or goes on standby. Return at once then. If you return earlier or throw, this candidate
+    /// resigns, and runs for leader again behind the others. After terms that end quickly it waits first, from 0.1 s up
+    /// to 10 s.</param>
     protected abstract Task LeadAsync(CoordHandle leadership, CancellationToken lost);
 
     /// <summary>
     /// Whether this candidate runs for leader again after a term that ended with an error while it was still leader. By
-    /// default it does if the servers refused or did not answer something, for instance a guarded write that came too
-    /// late. Any other error is the application's own and ends this service, which usually stops the host.
+    /// default it does: the error is logged, and the host's health is degraded until a term lasts. If not, the error
+    /// ends this service, which usually stops the host.
     /// </summary>
     /// <param name="error">What <see cref="LeadAsync"/> threw.</param>
-    protected virtual bool StandsAgainAfter(Exception error) => error is CoordException or TimeoutException;
+    protected virtual bool StandsAgainAfter(Exception error) => true;
 
-    // Whether to log an error that has ended a candidacy or a term.
-    private protected virtual bool IsNews(Exception error) => true;
-
-    Task IHostedLifecycleService.StartingAsync(CancellationToken cancellationToken) =>
-        _hostStop.StartingAsync(cancellationToken);
+    Task IHostedLifecycleService.StartingAsync(CancellationToken cancellationToken)
+    {
+        _hostStop.Join(cancellationToken, leader: Status);
+        return Task.CompletedTask;
+    }
 
     Task IHostedLifecycleService.StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -56,19 +62,18 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     /// <inheritdoc/>
     protected sealed override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
+        if (HostTool.IsRunning)
+        {
+            return;
+        }
+
         _log = source.LoggerFactory?.CreateLogger(GetType()) ?? _log;
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken);
         using CancellationTokenRegistration link = _hostStop.Link(stop);
-        TimeProvider clock = source.Options.TimeProvider;
-        var pace = new TermPace();
         try
         {
-            while (!stop.IsCancellationRequested)
-            {
-                long began = clock.GetTimestamp();
-                await StandAsync(stop.Token).ConfigureAwait(false);
-                await Task.Delay(pace.DelayAfter(clock.GetElapsedTime(began)), clock, stop.Token).ConfigureAwait(false);
-            }
+            await (_hostStop.Work?.Gate ?? new()).RunWhileOpenAsync(StandAgainAndAgainAsync, stop.Token)
+                .ConfigureAwait(false);
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
@@ -76,7 +81,19 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
         }
     }
 
-    private async Task StandAsync(CancellationToken stoppingToken)
+    private async Task StandAgainAndAgainAsync(CancellationToken stop)
+    {
+        TimeProvider clock = source.Options.TimeProvider;
+        var pace = new TermPace();
+        while (!stop.IsCancellationRequested)
+        {
+            long began = clock.GetTimestamp();
+            await StandAsync(stop).ConfigureAwait(false);
+            await Task.Delay(pace.DelayAfter(clock.GetElapsedTime(began)), clock, stop).ConfigureAwait(false);
+        }
+    }
+
+    private async Task StandAsync(CancellationToken stop)
     {
         CoordClient client = source.Current;
         // An error that leaves the term is the application's own, whatever its type.
@@ -84,44 +101,47 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
         var election = new CoordElection(client, path, _candidate, Layout);
         try
         {
-            await client.WaitForConnectedAsync(stoppingToken).ConfigureAwait(false);
-            await election.RunAsync(
-                (leadership, lost) => term = LeadOneTermAsync(leadership, lost, stoppingToken), stoppingToken)
+            await client.WaitForConnectedAsync(stop).ConfigureAwait(false);
+            using ITimer? recovery = Status.RecoverIfItLasts();
+            await election.RunOrWithdrawAsync(
+                client, (leadership, lost) => term = LeadOneTermAsync(leadership, recovery, lost, stop), stop)
                 .ConfigureAwait(false);
-        }
-        catch (OperationCanceledException) when (term is null)
-        {
-            // A cancelled candidate leaves in the background. If its silo stopped first, its place would block the
-            // others until the session's time-out.
-            await election.WithdrawAsync(client).WaitAsync(source.Options.CloseTimeout, CancellationToken.None)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            throw;
         }
         catch (Exception e) when (term?.IsFaulted != true && e is SessionLostException or ObjectDisposedException)
         {
-            if (IsNews(e))
+            if (!stop.IsCancellationRequested)
             {
                 HostingLog.SessionLost(_log, _candidate, path);
             }
         }
         catch (CoordException e) when (term?.IsFaulted != true)
         {
-            if (IsNews(e))
+            HostingLog.CannotStand(_log, _candidate, path, e);
+            if (ErrorText.RefusalIn(e) is not null)
             {
-                HostingLog.CannotStand(_log, _candidate, path, e);
+                Status.Failed(e, TimeSpan.Zero);
             }
         }
     }
 
-    private async Task LeadOneTermAsync(CoordHandle leadership, CancellationToken lost, CancellationToken stoppingToken)
+    private async Task LeadOneTermAsync(
+        CoordHandle leadership, ITimer? recovery, CancellationToken lost, CancellationToken stop)
     {
         HostingLog.Leads(_log, _candidate, path, leadership.FencingToken);
+        TimeProvider clock = source.Options.TimeProvider;
+        long began = clock.GetTimestamp();
+        Status.SetLeads(true);
         try
         {
             await LeadAsync(leadership, lost).ConfigureAwait(false);
             HostingLog.Resigns(_log, _candidate, path);
+            Status.Recovered();
         }
-        catch (OperationCanceledException) when (lost.IsCancellationRequested && !stoppingToken.IsCancellationRequested)
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            // The application stops, or goes on standby.
+        }
+        catch (OperationCanceledException) when (lost.IsCancellationRequested)
         {
             HostingLog.Lost(_log, _candidate, path, null);
         }
@@ -131,10 +151,13 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
         }
         catch (Exception e) when (StandsAgainAfter(e))
         {
-            if (IsNews(e))
-            {
-                HostingLog.TermFailed(_log, _candidate, path, e);
-            }
+            recovery?.Dispose();
+            Status.Failed(e, clock.GetElapsedTime(began));
+            HostingLog.TermFailed(_log, _candidate, path, e);
+        }
+        finally
+        {
+            Status.SetLeads(false);
         }
     }
 }

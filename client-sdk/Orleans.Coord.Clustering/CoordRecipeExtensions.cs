@@ -2,6 +2,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Options;
 using Orleans.Configuration;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Clustering;
 using Orleans.Coord.Jute;
 using Orleans.LeaseProviders;
@@ -37,23 +38,23 @@ public static class CoordRecipeExtensions
     /// <param name="configure">Sets options; null for the defaults.</param>
     public static ISiloBuilder AddCoordSingletonByKey<TGrain>(
         this ISiloBuilder silo, Action<CoordSingletonOptions>? configure = null)
-        where TGrain : SingletonGrain
-    {
-        Add(silo, typeof(TGrain), key: null, configure).Services.AddCoordSingletonKeys();
-        return silo;
-    }
+        where TGrain : SingletonGrain =>
+        Add(silo, typeof(TGrain), key: null, configure);
 
-    /// <summary>Adds <see cref="CoordSingletonKeys"/> to an Orleans client, or to any other silo.</summary>
+    /// <summary>
+    /// Adds <see cref="CoordSingletonKeys"/> to an Orleans client, or to any other silo, and lets its
+    /// <see cref="CoordSingletons"/> find the singleton grains.
+    /// </summary>
     /// <param name="services">The application's services.</param>
     public static IServiceCollection AddCoordSingletonKeys(this IServiceCollection services)
     {
         services.TryAddSingleton(static provider => new CoordSingletonKeys(
-            provider.GetApplicationSource(nameof(CoordSingletonKeys)),
-            provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId)
-        {
-            Keeper = provider.GetService<SingletonKeeper>,
-        });
-        return services;
+            provider.GetApplicationSource(nameof(CoordSingletonKeys)), ServiceIdIn(provider), provider));
+        services.TryAddSingleton(static provider => SingletonPaths.Of(ServiceIdIn(provider)));
+        return services.AddCoordWork();
+
+        static string ServiceIdIn(IServiceProvider provider) =>
+            provider.GetRequiredService<IOptions<ClusterOptions>>().Value.ServiceId;
     }
 
     /// <summary>
@@ -79,7 +80,9 @@ public static class CoordRecipeExtensions
         var options = new CoordSingletonOptions();
         configure?.Invoke(options);
         silo.Services.AddSingleton(new AddedSingleton(grain, key, options.Application));
-        silo.Services.TryAddSingleton<SingletonKeeper>();
+        silo.Services.AddCoordSingletonKeys().TryAddSingleton<SingletonKeeper>();
+        silo.Services.TryAddEnumerable(ServiceDescriptor.Singleton<ISingletonHosts, SingletonKeeper>(
+            static provider => provider.GetRequiredService<SingletonKeeper>()));
         silo.Services.TryAddEnumerable(
             ServiceDescriptor.Singleton<ILifecycleParticipant<ISiloLifecycle>, SingletonKeeper>(
                 static provider => provider.GetRequiredService<SingletonKeeper>()));

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Orleans.Coord.Client;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Jute;
 using Orleans.Serialization.Serializers;
 using Orleans.Storage;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using Orleans.Coord.Client;
+using Orleans.Coord.Client.Hosting;
 
 namespace Orleans.Coord.Clustering;
 

@@ -110,14 +110,33 @@ public sealed class CoordElection : ICoordElection
     public IAsyncEnumerable<LockContender?> WatchLeaderAsync(CancellationToken cancellationToken = default) =>
         _sessions.StreamAsync(client => WatchLeaderAsync(client, cancellationToken), cancellationToken);
 
-    /// <summary>Ends when the znode of the last campaign, which was cancelled, is gone.</summary>
-    internal async Task WithdrawAsync(ICoordClient client)
+    /// <summary>
+    /// Like <see cref="RunAsync"/>, for a host that stops. A cancelled candidate leaves in the background, and this
+    /// waits for that. If its silo stopped first, its place would block the others until the session's time-out.
+    /// </summary>
+    internal async Task RunOrWithdrawAsync(
+        ICoordClient client, Func<CoordHandle, CancellationToken, Task> lead, CancellationToken cancellationToken)
     {
-        if (_lastPlace is { } place)
+        bool wasElected = false;
+        try
         {
-            await new WaitingLine(client, Path, _options).LeaveAsync(await place.ConfigureAwait(false))
-                .ConfigureAwait(false);
+            await RunAsync(LeadAsync, cancellationToken).ConfigureAwait(false);
         }
+        catch (OperationCanceledException) when (!wasElected && _lastPlace is { } place)
+        {
+            await LeaveAsync(place).WaitAsync(_sessions.Options.CloseTimeout, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw;
+        }
+
+        Task LeadAsync(CoordHandle leadership, CancellationToken lost)
+        {
+            wasElected = true;
+            return lead(leadership, lost);
+        }
+
+        async Task LeaveAsync(Task<CreatedZnode> place) => await new WaitingLine(client, Path, _options)
+            .LeaveAsync(await place.ConfigureAwait(false)).ConfigureAwait(false);
     }
 
     private async Task<LockContender?> GetLeaderAsync(ICoordClient client, CancellationToken cancellationToken)

@@ -31,8 +31,7 @@ public enum LockLayout
 /// <summary>How a lock or an election behaves.</summary>
 public sealed record CoordLockOptions
 {
-    private static readonly byte[] ThisProcess = Encoding.UTF8.GetBytes(
-        $"{AppDomain.CurrentDomain.FriendlyName} on {Environment.MachineName}, pid {Environment.ProcessId}");
+    private static readonly byte[] Unnamed = Encoding.UTF8.GetBytes(ThisProcess.Name);
 
     private readonly LockLayout? _layout;
 
@@ -71,7 +70,7 @@ public sealed record CoordLockOptions
     /// <summary>Called when the server has accepted the contender, which may still have to wait.</summary>
     internal Action? HasPlace { get; init; }
 
-    internal ReadOnlyMemory<byte> Data => Identifier.Length == 0 ? ThisProcess : Encoding.UTF8.GetBytes(Identifier);
+    internal ReadOnlyMemory<byte> Data => Identifier.Length == 0 ? Unnamed : Encoding.UTF8.GetBytes(Identifier);
 
     /// <summary>The kind of znode to create if the lock's path is missing.</summary>
     internal CreateMode PathMode =>

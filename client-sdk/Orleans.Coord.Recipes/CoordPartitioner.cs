@@ -118,8 +118,9 @@ public sealed class CoordPartitioner : ICoordPartitioner
             await workers.JoinAsync(worker, partitions, null, cancellationToken).ConfigureAwait(false);
         await using (membership.ConfigureAwait(false))
         {
-            var running = new Dictionary<int, Share>();
             using var leave = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+            var shares = new PartitionShares(client, _locks, work, leave);
+            Task working = shares.RunAsync();
             try
             {
                 await foreach (IReadOnlyList<GroupMember> members in
@@ -133,100 +134,14 @@ public sealed class CoordPartitioner : ICoordPartitioner
                         return;
                     }
 
-                    await AssignAsync(client, worker, members, running, work, leave).ConfigureAwait(false);
+                    shares.Assign([.. ShareOf(worker, ActiveAmong(members), Partitions)]);
                 }
             }
             finally
             {
-                await StopAsync(running, [.. running.Keys]).ConfigureAwait(false);
+                await TokenThreads.CancelAsync(leave).ConfigureAwait(false);
+                await working.ConfigureAwait(false);
             }
         }
     }
-
-    private async Task AssignAsync(
-        ICoordClient client, string worker, IReadOnlyList<GroupMember> members, Dictionary<int, Share> running,
-        Func<int, CoordHandle, CancellationToken, Task> work, CancellationTokenSource leave)
-    {
-        var mine = ShareOf(worker, ActiveAmong(members), Partitions).ToHashSet();
-        await StopAsync(running, [.. running.Keys.Where(i => !mine.Contains(i) || running[i].Work.IsCompleted)])
-            .ConfigureAwait(false);
-        foreach (int partition in mine.Where(i => !running.ContainsKey(i)))
-        {
-            var stop = CancellationTokenSource.CreateLinkedTokenSource(leave.Token);
-            running.Add(partition, new(stop, HoldAsync(client, partition, work, leave, stop.Token)));
-        }
-    }
-
-    // The new workers wait for the locks, so all partitions stop at once and are awaited afterwards.
-    private static async Task StopAsync(Dictionary<int, Share> running, List<int> doomed)
-    {
-        List<Share> stopped = doomed.ConvertAll(partition => running[partition]);
-        await TokenThreads.CancelAsync(stopped.Select(static share => share.Stop)).ConfigureAwait(false);
-        doomed.ForEach(partition => running.Remove(partition));
-        try
-        {
-            // Waits for all of them, even if one has failed.
-            await Task.WhenAll(stopped.Select(static share => share.Work)).ConfigureAwait(false);
-        }
-        finally
-        {
-            stopped.ForEach(static share => share.Stop.Dispose());
-        }
-    }
-
-    private async Task HoldAsync(
-        ICoordClient client, int partition, Func<int, CoordHandle, CancellationToken, Task> work,
-        CancellationTokenSource leave, CancellationToken cancellationToken)
-    {
-        string path = Paths.Join(_locks, NameOf(partition));
-        try
-        {
-            bool lost = true;
-            while (lost)
-            {
-                CoordHandle handle =
-                    await new CoordLock(client, path).AcquireAsync(null, cancellationToken).ConfigureAwait(false);
-                await using (handle.ConfigureAwait(false))
-                {
-                    lost = await IsLostAsync(client, work, partition, handle, cancellationToken).ConfigureAwait(false);
-                }
-
-                if (lost && handle is HeldZnode { Refusal: not null })
-                {
-                    // The server refuses to watch the lock, and would do so again at once.
-                    await Task.Delay(Refusals.Pause, cancellationToken).ConfigureAwait(false);
-                }
-            }
-        }
-        catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
-        {
-            // It goes to another worker.
-        }
-        catch
-        {
-            await TokenThreads.CancelAsync(leave).ConfigureAwait(false);
-            throw;
-        }
-    }
-
-    /// <summary>
-    /// Works on a partition. Returns true if its lock was lost meanwhile, so that it must be taken again.
-    /// </summary>
-    private static async Task<bool> IsLostAsync(
-        ICoordClient client, Func<int, CoordHandle, CancellationToken, Task> work, int partition, CoordHandle handle,
-        CancellationToken cancellationToken)
-    {
-        using var end = new LostLink(client, handle.HandleLostToken, cancellationToken);
-        try
-        {
-            await work(partition, handle, end.Token).ConfigureAwait(false);
-            return !cancellationToken.IsCancellationRequested && handle.HandleLostToken.IsCancellationRequested;
-        }
-        catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && !handle.IsHeld)
-        {
-            return true;
-        }
-    }
-
-    private sealed record Share(CancellationTokenSource Stop, Task Work);
 }

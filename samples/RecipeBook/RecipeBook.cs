@@ -124,6 +124,23 @@ internal abstract class RecipeBook
         await jobs.RemoveAsync("Invoice", tenant);                                // cancels its run, too
     }
 
+    public async Task JobsOnRequestAsync(IHostApplicationBuilder builder, CoordJobs jobs, string tenant)
+    {
+        builder.Services.AddCoordJob<Reindex>("Reindex");
+
+        await jobs.RequestAsync("Reindex");
+        await jobs.RequestAsync("Invoice", tenant);   // a job by key; adds the key, without a schedule, if it is new
+    }
+
+    public async Task SingletonsAsync(IHostApplicationBuilder builder, CoordSingletons singletons, string tenant)
+    {
+        builder.Services.AddCoordSingleton<FeedImporter>("importer");
+        builder.Services.AddCoordSingletonByKey<TenantPoller>("poller");
+
+        await singletons.AddAsync("poller", tenant);                       // false if it was there
+        await singletons.RemoveAsync("poller", tenant, keepState: false);  // returns when its work has stopped
+    }
+
     public CoordQueue QueueWithRetries(CoordClient client)
     {
         var orders = new CoordQueue(client, "/queues/orders", new CoordQueueOptions
@@ -287,6 +304,36 @@ internal abstract class RecipeBook
     {
         public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
             Console.Out.WriteLineAsync($"invoice for {run.Key}");
+    }
+
+    public sealed class Reindex : ICoordJob
+    {
+        public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken) =>
+            Console.Out.WriteLineAsync($"indexing for {run.RequestedBy}");
+    }
+
+    internal interface IFeed
+    {
+        Task<long> ImportAsync(long position, long token, CancellationToken cancellationToken);
+    }
+
+    public sealed class FeedImporter(IFeed feed) : ICoordSingleton
+    {
+        public async Task RunAsync(CoordSingletonRun run, CancellationToken cancellationToken)
+        {
+            long position = run.GetState<long>();
+            while (true)
+            {
+                position = await feed.ImportAsync(position, run.FencingToken, cancellationToken);
+                await run.WriteStateAsync(position, cancellationToken);   // refused once the lock is lost
+            }
+        }
+    }
+
+    public sealed class TenantPoller : ICoordSingleton
+    {
+        public Task RunAsync(CoordSingletonRun run, CancellationToken cancellationToken) =>
+            Task.Delay(Timeout.Infinite, cancellationToken);
     }
 
     internal sealed class Scheduler(CoordDataSource source) : LeaderBackgroundService(source, "/election/scheduler")

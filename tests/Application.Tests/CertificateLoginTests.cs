@@ -51,7 +51,7 @@ public sealed class CertificateLoginTests : IAsyncLifetime
     public async Task The_start_asks_who_shares_the_states()
     {
         Exception refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => StartAsync("a"));
-        Assert.Contains("which silos share its states", refusal.Message);
+        Assert.Contains("which hosts share its states", refusal.Message);
     }
 
     [Theory]

@@ -1,7 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Clustering;
 using Orleans.TestingHost;
 
@@ -175,6 +177,43 @@ public sealed class KeyedSingletonTests : TwoSilos
     }
 
     [Fact]
+    public async Task A_grain_can_be_paused_and_shows_its_error()
+    {
+        CoordSingletons singletons = Cluster.Silos[1].ServiceProvider.GetRequiredService<CoordSingletons>();
+        IPollerGrain ann = Cluster.Client.GetGrain<IPollerGrain>("ann");
+        await singletons.AddAsync(Name, "ann");
+        Assert.Equal(1, await ann.AddAsync());
+        Assert.True(await singletons.PauseAsync(Name, "ann"));
+        await _witness.SharesAsync();
+        Exception refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => ann.AddAsync());
+        Assert.Contains("is paused", refusal.Message, StringComparison.Ordinal);
+
+        _witness.Work = static (_, _, _) => throw new IOException("No feed");
+        Assert.True(await singletons.ResumeAsync(Name, "ann"));
+        await Eventually.TrueAsync(
+            async () => await singletons.GetAsync(Name, "ann") is { IsFailing: true,
+            LastError: "IOException: No feed" },
+            "the error is in its status");
+        Assert.Empty(_witness.Faults);
+    }
+
+    [Fact]
+    public async Task A_silo_on_standby_gives_its_grains_away_and_takes_them_back()
+    {
+        await AddAsync(8);
+        await _witness.SharesAsync(4, 4);
+        var settings = (IConfigurationRoot)Cluster.Silos[0].ServiceProvider.GetRequiredService<IConfiguration>();
+        settings["Coord:Standby"] = "true";
+        settings.Reload();
+        await _witness.SharesAsync(8);
+        Assert.DoesNotContain(Cluster.Silos[0].SiloAddress, _witness.Working.Values);
+        settings["Coord:Standby"] = "false";
+        settings.Reload();
+        await _witness.SharesAsync(4, 4);
+        Assert.Empty(_witness.Faults);
+    }
+
+    [Fact]
     public async Task A_key_is_any_text()
     {
         string[] keys = ["", " ", "..", "a/b", "A/B", "a%2Fb", "line\nbreak\0", "Köln 😀", new string('ü', 500)];
@@ -251,6 +290,7 @@ public sealed class KeyedSingletonTests : TwoSilos
 
     protected override void Configure(ISiloBuilder silo)
     {
+        ((IConfigurationBuilder)silo.Configuration).AddInMemoryCollection();
         silo.Services.AddSingleton(_witness).AddSingleton<ILoggerProvider>(new OneLog(_log));
         if (_hasClass)
         {

@@ -115,7 +115,7 @@ public sealed class RunningServersTests : IDisposable
         await using CoordClient client = await server.ConnectAsync(_patient);
         await new CoordValue(client, "/scheduled-jobs/junk").SetAsync("[1]"u8.ToArray());
         await new CoordValue(client, "/scheduled-jobs/Report").SetAsync(Encoding.UTF8.GetBytes("""
-            {"schedule":"0 3 * * *","timeZone":"UTC","after":"2030-06-15T03:00:00+00:00",
+            {"schedule":"0 3 * * *","timeZone":"UTC","after":"2020-06-15T03:00:00+00:00",
             "next":"2031-06-15T03:00:00+00:00","last":{"attempt":2,
             "runner":"web-1:7","startedAt":"2030-06-15T03:00:00+00:00","outcome":"retrying","error":"full\u001b[2J"}}
             """));
@@ -153,6 +153,55 @@ public sealed class RunningServersTests : IDisposable
         Assert.Contains("Name one with --job-key", Said, StringComparison.Ordinal);
         Assert.Equal(ExitCode.Failed, await RunAsync("jobs", "--history", "Invoice", "--job-key", "nobody"));
         Assert.Equal(ExitCode.Usage, await RunAsync("jobs", "--history", "Invoice", "--job-key", new('k', 2000)));
+    }
+
+    [Fact]
+    public async Task Records_from_the_future_fail_the_command_until_they_are_rewound()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordClient client = await server.ConnectAsync(_patient);
+        await new CoordValue(client, "/scheduled-jobs/Invoice/keys/acme").SetAsync("""
+            {"schedule":"@daily","timeZone":"UTC","after":"2999-01-01T00:00:00Z","next":"2999-01-02T00:00:00Z"}
+            """u8.ToArray());
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+        Assert.Equal(ExitCode.Failed, await RunAsync("jobs"));
+        Assert.Contains("coord jobs --rewind Invoice", Said, StringComparison.Ordinal);
+        Assert.True(await RunAsync("jobs", "--rewind", "Invoice") == ExitCode.Ok, Said);
+        Assert.DoesNotContain("2999", (await client.GetAsync("/scheduled-jobs/Invoice/keys/acme")).GetText());
+    }
+
+    [Fact]
+    public async Task Singletons_and_processes_are_shown_and_a_key_can_be_paused()
+    {
+        await using CoordTestServer server = await CoordTestServer.StartAsync();
+        await using CoordDataSource source = server.CreateDataSource(_patient);
+        await source.Current.EnsurePathAsync("/coord-singletons/poller/keys/acme");
+        await source.CreateGroup("/coord-singletons/#hosts/plain").JoinAsync("a", "poller\nimporter%2F0"u8.ToArray());
+        await source.CreateElection("/coord-singletons/importer/states/0/lock", "Shop on web-1, pid 7").CampaignAsync();
+        await source.CreateValue("/coord-singletons/poller/status/acme").SetAsync("""
+            {"isFailing":true,"error":{"text":"IOException: gone\u001b[2J","at":"2020-01-01T00:00:00Z"}}
+            """u8.ToArray());
+        await source.CreateGroup("/coord-processes").JoinAsync("a", """
+            {"name":"Shop on web-1, pid 7","jobs":[],"singletons":["poller"],
+            "leaders":[{"service":"Feed","path":"/feed","leads":true}]}
+            """u8.ToArray());
+        _coord.Environment["COORD_SERVERS"] = server.ConnectionString;
+
+        Assert.Equal(ExitCode.Failed, await RunAsync("singletons"));
+        Assert.Matches(@"importer\s+running\s+Shop on web-1, pid 7(?s:.*)poller\s+1\s+0\s+1\s+0\s+1", Said);
+        Assert.Contains("The singleton poller/acme fails: IOException: gone [2J.", Said, StringComparison.Ordinal);
+        Assert.True(await RunAsync("singletons", "--pause", "poller", "--singleton-key", "acme") == ExitCode.Ok, Said);
+        Assert.True(await RunAsync("singletons", "--pause", "importer") == ExitCode.Ok, Said);
+        Assert.True((await new Client.Hosting.CoordSingletons(source).GetAsync("importer"))!.IsPaused);
+        Assert.True(await RunAsync("singletons", "--keys", "poller") == ExitCode.Ok, Said);
+        Assert.Matches(@"poller/acme\s+paused by.*IOException: gone", Said);
+        Assert.True(await RunAsync("singletons", "--processes") == ExitCode.Ok, Said);
+        Assert.Matches(@"Shop on web-1, pid 7\s+active\s+0\s+1\s+Feed", Said);
+
+        Assert.Equal(ExitCode.Failed, await RunAsync("singletons", "--resume", "poller"));
+        Assert.Equal(ExitCode.Failed, await RunAsync("singletons", "--pause", "poller", "--singleton-key", "nobody"));
+        Assert.Equal(ExitCode.Failed, await RunAsync("singletons", "--pause", "pollr"));
+        Assert.Equal(ExitCode.Usage, await RunAsync("singletons", "--singleton-key", "acme"));
     }
 
     [Fact]

@@ -68,13 +68,12 @@ public sealed class HostStopTests : WithOneServer, IDisposable
     public async Task A_stop_while_the_claim_commits_costs_no_occurrence()
     {
         using var relay = new HoldingRelay(Server.ConnectionString, "\"running\"");
-        using var witness = new Witness(Source);
-        using IHost first = Build(relay.Address, services => services.AddHostedService(_ => witness), AddJob);
+        using IHost first = Build(relay.Address, AddJob);
         await first.StartAsync();
         await relay.Holds.Soon();
-        await Eventually.TrueAsync(() => witness.Leads, "the witness leads");
+        CancellationToken told = first.Services.GetRequiredService<JobService>().Jobs[0].Host.Stopping;
         Task stopping = first.StopAsync();
-        await Eventually.TrueAsync(() => !witness.Leads, "the stop has reached the services");
+        await Eventually.TrueAsync(() => told.IsCancellationRequested, "the stop has reached the jobs");
         relay.Release();
         await stopping.Soon();
 
@@ -151,20 +150,6 @@ public sealed class HostStopTests : WithOneServer, IDisposable
     {
         protected override Task LeadAsync(CoordHandle leadership, CancellationToken lost) =>
             Task.Delay(Timeout.Infinite, lost);
-    }
-
-    private sealed class Witness(CoordDataSource source) : LeaderBackgroundService(source, "/witness")
-    {
-        private volatile bool _leads;
-
-        public bool Leads => _leads;
-
-        protected override async Task LeadAsync(CoordHandle leadership, CancellationToken lost)
-        {
-            _leads = true;
-            await Task.Delay(Timeout.Infinite, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            _leads = false;
-        }
     }
 
     /// <summary>Stops where a silo does, which ends the way to the servers.</summary>

@@ -67,8 +67,9 @@ public sealed partial class JobTests : WithOneServer, IDisposable
     [Theory]
     [InlineData("0 3 * * *", "2030-03-30 03:00", "15:30")]
     // The old schedule is overdue, and the new one's time was three seconds ago.
-    [InlineData("0 14 * * *", "2030-03-29 14:00", "15:00:03")]
-    public async Task A_new_schedule_has_missed_nothing(string old, string due, string back)
+    [InlineData("0 14 * * *", "2030-03-29 14:00", "15:00:03", 14)]
+    public async Task A_new_schedule_has_missed_nothing_and_drops_nothing(
+        string old, string due, string back, params int[] hours)
     {
         await using (await StartAsync(old, static job => job.Missed = MissedOccurrences.All))
         {
@@ -78,7 +79,7 @@ public sealed partial class JobTests : WithOneServer, IDisposable
         _clock.SetUtcNow(At($"2030-03-29 {back}"));
         await using Running host = await StartAsync("@hourly", static job => job.Missed = MissedOccurrences.All);
         await NextIsAsync(Hour(16));
-        Assert.Empty(_journal.Runs);
+        Assert.Equal(hours.Select(Hour), _journal.Runs.Select(static run => run.ScheduledFor));
     }
 
     [Theory]
@@ -160,8 +161,9 @@ public sealed partial class JobTests : WithOneServer, IDisposable
 
         _clock.AdjustTime(Hour(12));
         await using Running host = await StartAsync("@hourly");
-        await Eventually.TrueAsync(() => _log.Has(635, $"coord set {Path} \"\""), "the warning");
-        await Other.SetAsync(Path, default);
+        await Eventually.TrueAsync(() => _log.Has(635, $"coord jobs --rewind {Name}"), "the warning");
+        Assert.Contains("CoordJobs.RewindAsync", (await HealthAsync(host)).Text, StringComparison.Ordinal);
+        Assert.Equal(1, await Jobs.RewindAsync(Name));
         await NextIsAsync(Hour(13));
         Assert.Equal(1, _log.Count(635));
     }
@@ -289,6 +291,8 @@ public sealed partial class JobTests : WithOneServer, IDisposable
     [InlineData("0 0 3 1-7 * MON", "UTC", 1, "'0 0 3 1-7 * MON' names a day of the month and a day of the week")]
     [InlineData("0 0 3 ? * 2", "UTC", 1, "'0 0 3 ? * 2' may come from Quartz")]
     [InlineData("0 0 3 ? * 6L", "UTC", 1, "'0 0 3 ? * 6L' may come from Quartz")]
+    [InlineData("0 9 * * ? *", "UTC", 1, "'0 9 * * ? *' is in AWS' form")]
+    [InlineData("0 9 ? * MON-FRI *", "UTC", 1, "'0 9 ? * MON-FRI *' is in AWS' form")]
     [InlineData("0 3 * * *", "Europe/Atlantis", 1, "This machine does not know the time zone 'Europe/Atlantis'")]
     [InlineData("0 3 * * *", "UTC", -1, "Timeout is -00:00:01")]
     public async Task Bad_input_stops_the_start_and_names_the_job(string? cron, string zone, int seconds, string reason)

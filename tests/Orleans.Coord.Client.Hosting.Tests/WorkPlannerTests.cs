@@ -70,7 +70,7 @@ public sealed class WorkPlannerTests : WithOneServer
     }
 
     private Task<bool> AddAsync(string key) => WorkKeys.AddAsync(
-        Other, "/keys", key, async path => (await Other.TryCreateAsync(path)).Succeeded, CancellationToken.None);
+        Other, "/keys", key, static async (client, path) => (await client.TryCreateAsync(path)).Succeeded, default);
 
     private sealed record Kind(string Name, string? KeysPath = null);
 

@@ -8,10 +8,11 @@ namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>One call of <c>AddCoordJob</c> or <c>AddCoordJobByKey</c>, as a service.</summary>
 /// <param name="Name">The job's name.</param>
-/// <param name="Cron">Its schedule; null for a job by key.</param>
+/// <param name="Cron">Its schedule; null for a job by key, and for one that runs only on request.</param>
+/// <param name="IsKeyed">Whether it is a job by key.</param>
 /// <param name="Options">Its options.</param>
 /// <param name="Class">The service that does its work.</param>
-internal sealed record AddedJob(string Name, string? Cron, CoordJobOptions Options, Type Class)
+internal sealed record AddedJob(string Name, string? Cron, bool IsKeyed, CoordJobOptions Options, Type Class)
 {
     private static readonly TimeSpan LongestTime = TimeSpan.FromDays(24);
 
@@ -31,15 +32,20 @@ internal sealed record AddedJob(string Name, string? Cron, CoordJobOptions Optio
         Require(Options.MaxConcurrentRuns > 0, $"MaxConcurrentRuns is {Options.MaxConcurrentRuns}. It must be above 0");
         Require(Options.Application is not "", "Application is empty. Leave it null for the program's name");
         Require(
-            Cron is not null || Options.TimeZone == "UTC",
+            !IsKeyed || Options.TimeZone == "UTC",
             "Each key has its own time zone. Pass it to ScheduleAsync, and leave TimeZone out of the options");
         RequireTime(services, Options.RetryDelay, nameof(Options.RetryDelay));
         RequireTime(services, Options.MaxLateness, nameof(Options.MaxLateness));
         RequireTime(services, Options.Timeout, nameof(Options.Timeout));
         RequireTime(services, Options.StopGrace == default ? null : Options.StopGrace, nameof(Options.StopGrace));
+        Require(
+            Cron is not null || IsKeyed || !JobSchedule.IsCron(Name),
+            "Its name is a schedule, so it would never run. Pass a name first, and then the schedule");
         try
         {
-            return Cron is null ? null : new(Cron, Options.TimeZone, Options);
+            return IsKeyed ? null
+                : Cron is null ? JobSchedule.Stored("", Options.TimeZone, Options)
+                : JobSchedule.Checked(Cron, Options.TimeZone, Options);
         }
         catch (FormatException e)
         {
@@ -49,10 +55,8 @@ internal sealed record AddedJob(string Name, string? Cron, CoordJobOptions Optio
 
     /// <exception cref="OptionsValidationException">The application lacks the job's client.</exception>
     public CoordDataSource SourceIn(IServiceProvider services) =>
-        services.GetKeyedService<CoordDataSource>(Options.ClientKey) ?? throw Invalid(
-            Options.ClientKey is null
-                ? "The application has no client. Call AddCoordClient, or UseCoordCluster in a silo"
-                : $"The application has no client with the key '{Options.ClientKey}'. Call AddKeyedCoordClient");
+        services.GetKeyedService<CoordDataSource>(Options.ClientKey)
+            ?? throw Invalid(WorkServices.NoClient(Options.ClientKey));
 
     private void RequireTime(IServiceProvider services, TimeSpan? time, string option)
     {

@@ -16,9 +16,13 @@ public enum MissedOccurrences
 /// <summary>How a job runs. Give it the same options in all processes.</summary>
 public sealed class CoordJobOptions
 {
+    private int? _retries;
+    private TimeSpan? _retryDelay;
+
     /// <summary>
     /// The id of the application that owns the job's name. A host with another id does not start. Null, the default,
-    /// stands for the name of the entry assembly. Set it to keep the job when you rename the project, or to share it.
+    /// stands for the name of the entry assembly, and with <c>AddCoordPostgres</c> for any. Set it to keep the job when
+    /// you rename the project, or to share it.
     /// </summary>
     public string? Application { get; set; }
 
@@ -43,12 +47,21 @@ public sealed class CoordJobOptions
 
     /// <summary>
     /// How often an occurrence is tried again after an exception, a crash or a lost session. Then it has failed.
-    /// Default 2.
+    /// Default 2. If neither this nor <see cref="RetryDelay"/> is set, exceptions get further retries for about ten
+    /// minutes, until the next occurrence is due.
     /// </summary>
-    public int Retries { get; set; } = 2;
+    public int Retries
+    {
+        get => _retries ?? 2;
+        set => _retries = value;
+    }
 
     /// <summary>The wait before the first retry. It doubles with each further one, up to a day. Default 1 s.</summary>
-    public TimeSpan RetryDelay { get; set; } = TimeSpan.FromSeconds(1);
+    public TimeSpan RetryDelay
+    {
+        get => _retryDelay ?? TimeSpan.FromSeconds(1);
+        set => _retryDelay = value;
+    }
 
     /// <summary>
     /// How long a run may take before its token is cancelled; null, the default, for no limit. A run that then throws
@@ -57,8 +70,8 @@ public sealed class CoordJobOptions
     public TimeSpan? Timeout { get; set; }
 
     /// <summary>
-    /// How long a run may go on after its host has begun to stop, before its token is cancelled. Default 5 s. The host
-    /// waits no longer than its own <c>ShutdownTimeout</c>.
+    /// How long a run may go on after its host has begun to stop or has gone on standby, before its token is cancelled.
+    /// Default 5 s. A host that stops waits no longer than its own <c>ShutdownTimeout</c>.
     /// </summary>
     public TimeSpan StopGrace { get; set; } = TimeSpan.FromSeconds(5);
 
@@ -67,4 +80,7 @@ public sealed class CoordJobOptions
 
     /// <summary>The key of a client from <c>AddKeyedCoordClient</c>; null for the application's own.</summary>
     public string? ClientKey { get; set; }
+
+    /// <summary>Whether exceptions get further retries.</summary>
+    internal bool HasDefaultRetries => _retries is null && _retryDelay is null;
 }

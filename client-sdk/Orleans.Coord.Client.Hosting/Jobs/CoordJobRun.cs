@@ -29,7 +29,7 @@ public abstract partial class CoordJobRun
     /// <summary>Which run of this occurrence it is, from 1.</summary>
     public abstract int Attempt { get; }
 
-    /// <summary>Who asked for this run; null if the schedule did.</summary>
+    /// <summary>Who asked for this run, by hand or from code; null if the schedule did.</summary>
     public virtual string? RequestedBy => null;
 
     /// <summary>Higher for each later run of the job or key. Other stores can use it to refuse a late write.</summary>

@@ -28,6 +28,7 @@ public sealed class CoordJobStatus
     // The clocks of two machines may differ by that much, and a new runner needs time to take over.
     private static readonly TimeSpan Tolerance = TimeSpan.FromMinutes(1);
 
+    private readonly JobLine? _line;
     private IReadOnlyList<CoordJobRunStatus>? _runs;
 
     /// <param name="name">The job's name.</param>
@@ -35,18 +36,18 @@ public sealed class CoordJobStatus
     /// <param name="hosts">How many processes have the job.</param>
     /// <param name="now">The time.</param>
     /// <param name="key">The key; null for a job without keys.</param>
-    /// <param name="isBusy">Whether keys of the job are running, so that one that is due may wait for a place.</param>
+    /// <param name="line">How the keys of the job are running; null for a job without keys.</param>
     internal CoordJobStatus(
-        string name, JobState state, int hosts, DateTimeOffset now, string? key = null, bool isBusy = false)
+        string name, JobState state, int hosts, DateTimeOffset now, string? key = null, JobLine? line = null)
     {
-        (Name, Key, State, Hosts) = (name, key, state, hosts);
+        (Name, Key, State, Hosts, _line, IsAhead) = (name, key, state, hosts, line, state.IsAhead(now));
         if (state.Last is { IsUnderWay: true } running)
         {
             IsOverdue = hosts == 0 ? state.Paused is null : now - running.Deadline > Tolerance;
         }
         else
         {
-            IsOverdue = now - NextRunAt > Tolerance && !isBusy;
+            IsOverdue = IsAhead || (now - NextRunAt > Tolerance && (hosts == 0 || line is not { Moves: true }));
         }
     }
 
@@ -56,7 +57,7 @@ public sealed class CoordJobStatus
     /// <summary>The key; null unless the job was added with <c>AddCoordJobByKey</c>.</summary>
     public string? Key { get; }
 
-    /// <summary>Its cron expression.</summary>
+    /// <summary>Its cron expression; empty if it runs only on request.</summary>
     public string Schedule => State.Schedule;
 
     /// <summary>The schedule's time zone.</summary>
@@ -66,7 +67,7 @@ public sealed class CoordJobStatus
     public int Hosts { get; }
 
     /// <summary>When the next run is due; null while one is under way, or the job is paused.</summary>
-    public DateTimeOffset? NextRunAt => State.Requested?.At ?? (IsPaused ? null : State.Next);
+    public DateTimeOffset? NextRunAt => State.Requested?.At ?? (IsPaused ? null : State.NextOrAsked);
 
     /// <summary>Whether it is paused.</summary>
     public bool IsPaused => State.Paused is not null;
@@ -78,15 +79,15 @@ public sealed class CoordJobStatus
     public DateTimeOffset? PausedAt => State.Paused?.At;
 
     /// <summary>Who has asked for a run that has not begun yet; null if nobody has.</summary>
-    public string? RequestedBy => State.Requested?.By;
+    public string? RequestedBy => (State.Requested ?? State.Asked)?.By;
 
     /// <summary>Whether its newest occurrence that has ended did not succeed. The next success ends this.</summary>
     public bool HasFailed => State.HasFailed;
 
     /// <summary>
     /// Whether a run is more than a minute late, or still under way a minute after its
-    /// <see cref="CoordJobOptions.Timeout"/>, or was interrupted and no host is left to repeat it. A key that
-    /// waits for a place, while other keys run, is not late.
+    /// <see cref="CoordJobOptions.Timeout"/>, or was interrupted and no host is left to repeat it. Also whether
+    /// its record is from the future. A key that waits for a place is not late while the line moves.
     /// </summary>
     public bool IsOverdue { get; }
 
@@ -101,15 +102,26 @@ public sealed class CoordJobStatus
 
     internal JobState State { get; }
 
+    /// <inheritdoc cref="JobState.IsAhead"/>
+    internal bool IsAhead { get; }
+
     /// <summary>What is wrong with it, in a sentence; null if it has not failed and is not overdue.</summary>
     internal string? Problem
     {
         get
         {
+            if (IsOverdue && IsAhead)
+            {
+                return $"The job {Title} does not run, because its record has reached {State.Reached.UtcDateTime:u}. "
+                    + "Some clock was ahead, or this one is behind. If this one is right, call "
+                    + $"CoordJobs.RewindAsync, or run `coord jobs --rewind {Name}`.";
+            }
+
             if (IsOverdue)
             {
                 string why = Hosts == 0 ? "no host has it"
                     : State.Last is { IsUnderWay: true } run ? $"its run on {run.Runner} ignores its Timeout"
+                    : _line is { Blockers: [_, ..] } line ? line.Blockage
                     : "its hosts do not begin it, and their logs say why";
                 return $"The job {Title} is overdue: {why}.";
             }
@@ -163,7 +175,7 @@ public sealed class CoordJobRunStatus
     /// <summary>Which run of this occurrence it is, from 1.</summary>
     public int Attempt => _run.Attempt;
 
-    /// <summary>The machine and the process that ran it.</summary>
+    /// <summary>The process that ran it, such as <c>Shop on web-1, pid 4711</c>.</summary>
     public string Runner => _run.Runner;
 
     /// <summary>Who asked for it; null if the schedule did.</summary>

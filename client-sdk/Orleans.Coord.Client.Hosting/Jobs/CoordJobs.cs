@@ -4,16 +4,16 @@ using Orleans.Coord.Jute;
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
-/// Shows and steers the jobs of all processes that share a tree, and schedules the keys of jobs by key. An application
-/// that has a client or a job can inject it. Safe for concurrent use.
+/// Shows and steers the jobs of all processes that share a tree, asks for runs, and schedules the keys of jobs by key.
+/// An application that has a client can inject it. Safe for concurrent use.
 /// </summary>
 /// <param name="source">Provides the sessions.</param>
 public sealed class CoordJobs(CoordDataSource source)
 {
     private const int ReadsTogether = 500;
 
-    // The jobs by key of this application. Their keys can be scheduled before its host has made their znodes.
-    private string[] _ownJobs = [];
+    // The jobs of this application. They can be scheduled and requested before its host has made their znodes.
+    private AddedJob[] _ownJobs = [];
 
     private DateTimeOffset Now => source.TimeProvider.GetUtcNow();
 
@@ -38,13 +38,9 @@ public sealed class CoordJobs(CoordDataSource source)
         string folder = $"{PathOf(name)}/{JobState.Keys}";
         CoordClient client = await source.GetAsync(cancellationToken).ConfigureAwait(false);
         IReadOnlyList<string> keys = await WorkKeys.ListAsync(client, folder, cancellationToken).ConfigureAwait(false);
-        (int hosts, bool isBusy) = await ReadHostsAsync(client, name, cancellationToken).ConfigureAwait(false);
-        return await ReadEachAsync(keys, async key =>
-        {
-            string path = PathOf(name, key);
-            ZnodeData? node = await client.TryGetAsync(path, cancellationToken).ConfigureAwait(false);
-            return JobState.Parse(node, path) is { } state ? new(name, state, hosts, Now, key, isBusy) : null;
-        }).ConfigureAwait(false);
+        int hosts = await CountHostsAsync(client, name, cancellationToken).ConfigureAwait(false);
+        List<KeyState> states = await ReadKeysAsync(client, name, keys, cancellationToken).ConfigureAwait(false);
+        return JobLine.StatusesOf(name, states, hosts, Now);
     }
 
     /// <summary>Reads a job; null if no host has had it yet.</summary>
@@ -63,8 +59,8 @@ public sealed class CoordJobs(CoordDataSource source)
         ReadAsync(name, key, PathOf(name, key), cancellationToken);
 
     /// <summary>
-    /// Adds a key to a job of <c>AddCoordJobByKey</c>, or changes its schedule. A new schedule has missed nothing. The
-    /// key keeps its history and its pause, and a run that is under way goes on.
+    /// Adds a key to a job of <c>AddCoordJobByKey</c>, or changes its schedule. A new schedule counts from now. An
+    /// occurrence that was due stays due. The key keeps its history and its pause, and a run that is under way goes on.
     /// </summary>
     /// <param name="name">The job's name.</param>
     /// <param name="key">Any text of up to 1,000 bytes in UTF-8, such as a tenant's id.</param>
@@ -80,10 +76,16 @@ public sealed class CoordJobs(CoordDataSource source)
         CancellationToken cancellationToken = default)
     {
         string path = PathOf(name, key);
-        JobSchedule wanted = Parse(schedule, timeZone);
+        JobSchedule wanted = Parse(schedule, timeZone, out FormatException? refusal);
         CoordClient client = await source.GetAsync(cancellationToken).ConfigureAwait(false);
-        while (!await WorkKeys.AddAsync(client, JobState.KeysOf(name), key, _ => TryCreateAsync(), cancellationToken)
-            .ConfigureAwait(false))
+        if (refusal is not null)
+        {
+            // An application may save all its schedules at each start, also one that an earlier release has accepted.
+            ZnodeData? stored = await client.TryGetAsync(path, cancellationToken).ConfigureAwait(false);
+            return JobState.Parse(stored, path) is { } same && wanted.IsThatOf(same) ? false : throw Invalid(refusal);
+        }
+
+        while (!await TryAddKeyAsync(client, name, key, NewKey(wanted), cancellationToken).ConfigureAwait(false))
         {
             if (await client.TryGetAsync(path, cancellationToken).ConfigureAwait(false) is not { } node)
             {
@@ -91,7 +93,7 @@ public sealed class CoordJobs(CoordDataSource source)
             }
 
             JobState? old = JobState.Parse(node, path);
-            JobState state = old is null ? NewState() : wanted.WithSchedule(old, Now);
+            JobState state = old is null ? NewKey(wanted) : wanted.WithSchedule(old, Now);
             if (state == old)
             {
                 return false;
@@ -106,23 +108,51 @@ public sealed class CoordJobs(CoordDataSource source)
         }
 
         return true;
+    }
 
-        JobState NewState() => wanted.Adopt(state: null, Now) with { IsOfKey = true };
+    /// <summary>
+    /// Asks for a run that begins after this call has, and does not wait for it. Requests share a first attempt that
+    /// has not begun. One that comes during a run or its retries causes one more run. A pause holds it back.
+    /// </summary>
+    /// <param name="name">The job's name. The job may have a schedule too.</param>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    /// <returns>False if it shares the run of an earlier request.</returns>
+    /// <exception cref="KeyNotFoundException">No host has had such a job yet.</exception>
+    public Task<bool> RequestAsync(string name, CancellationToken cancellationToken = default) =>
+        RequestAsync(name, key: null, PathOf(name), cancellationToken);
 
-        async Task<bool> TryCreateAsync()
+    /// <summary>
+    /// Like <see cref="RequestAsync(string, CancellationToken)"/>, for one key of a job by key. A new key is added,
+    /// without a schedule. It stays until it is removed.
+    /// </summary>
+    /// <param name="name">The job's name.</param>
+    /// <param name="key">The key.</param>
+    /// <param name="cancellationToken">Stops waiting. The write may still happen.</param>
+    /// <exception cref="CoordException">The key is new, and the job has 10,000 keys, or the tree is full.</exception>
+    public Task<bool> RequestAsync(string name, string key, CancellationToken cancellationToken = default) =>
+        RequestAsync(name, key, PathOf(name, key), cancellationToken);
+
+    /// <summary>
+    /// Takes the records that a wrong clock has put into the future back to the present: that of the job, or those of
+    /// all its keys. Occurrences that ran early then run again at their time. Call it where the clock is right.
+    /// </summary>
+    /// <param name="name">The job's name.</param>
+    /// <param name="cancellationToken">Stops waiting. The writes may still happen.</param>
+    /// <returns>How many records it has changed.</returns>
+    public async Task<int> RewindAsync(string name, CancellationToken cancellationToken = default)
+    {
+        IReadOnlyList<CoordJobStatus> all = await GetAsync(name, cancellationToken).ConfigureAwait(false) is { } job
+            ? [job]
+            : await ListKeysAsync(name, cancellationToken).ConfigureAwait(false);
+        int changed = 0;
+        foreach (CoordJobStatus[] some in all.Where(static one => one.IsAhead).Chunk(ReadsTogether))
         {
-            CoordResult<CreatedZnode> created = await client
-                .TryCreateAsync(path, NewState().ToBytes(), cancellationToken: cancellationToken).ConfigureAwait(false);
-            if (created.Code == CoordErrorCode.NoNode)
-            {
-                await client.EnsurePathAsync(
-                    _ownJobs.Contains(name) ? JobState.KeysOf(name) : throw new KeyNotFoundException(
-                        $"There is no job by key '{name}'. Start a host that adds it with AddCoordJobByKey first."),
-                    cancellationToken: cancellationToken).ConfigureAwait(false);
-            }
-
-            return created.Succeeded;
+            bool[] done = await Task.WhenAll(some.Select(
+                one => OrderAsync(PathOf(one), JobAction.Rewind, seen: null, cancellationToken))).ConfigureAwait(false);
+            changed += done.Count(static isDone => isDone);
         }
+
+        return changed;
     }
 
     /// <summary>
@@ -220,11 +250,7 @@ public sealed class CoordJobs(CoordDataSource source)
 
     internal static CoordJobs Of(CoordDataSource source, IServiceProvider services, string? clientKey) => new(source)
     {
-        _ownJobs =
-        [
-            .. services.GetServices<AddedJob>().Where(job => job.Cron is null && job.Options.ClientKey == clientKey)
-                .Select(static job => job.Name),
-        ],
+        _ownJobs = [.. services.GetServices<AddedJob>().Where(job => job.Options.ClientKey == clientKey)],
     };
 
     // The job that is to be paused may be what fills the tree. Keys are many, so they leave a low disk's reserve alone.
@@ -247,33 +273,52 @@ public sealed class CoordJobs(CoordDataSource source)
         return seen.Key is null ? PathOf(seen.Name) : PathOf(seen.Name, seen.Key);
     }
 
-    private static JobSchedule Parse(string schedule, string timeZone)
+    // With a refusal, the schedule is one that only a key that has it already may keep.
+    private static JobSchedule Parse(string schedule, string timeZone, out FormatException? refusal)
     {
         ArgumentNullException.ThrowIfNull(schedule);
         try
         {
-            return new(schedule, timeZone, new());
+            refusal = null;
+            return JobSchedule.Checked(schedule, timeZone, new());
         }
         catch (FormatException e)
         {
-            throw new ArgumentException($"{e.Message.TrimEnd('.')}.", e);
+            refusal = e;
+        }
+
+        try
+        {
+            JobSchedule old = JobSchedule.Stored(schedule, timeZone, new());
+            return JobSchedule.MisreadingOf(old.Text) is null ? throw Invalid(refusal) : old;
+        }
+        catch (FormatException)
+        {
+            throw Invalid(refusal);
         }
     }
 
+    private static ArgumentException Invalid(FormatException refusal) =>
+        new($"{refusal.Message.TrimEnd('.')}.", refusal);
+
+    private static KeyNotFoundException NoJob(string path) => new(JobState.IsKeyPath(path)
+        ? $"There is no such key: {path}"
+        : $"There is no job at {path}. If it is a job by key, name a key.");
+
     // Leaves out znodes that hold something else.
-    private static async Task<IReadOnlyList<CoordJobStatus>> ReadEachAsync(
-        IEnumerable<string> names, Func<string, Task<CoordJobStatus?>> read)
+    private static async Task<List<T>> ReadEachAsync<T>(IEnumerable<string> names, Func<string, Task<T?>> read)
+        where T : class
     {
-        List<CoordJobStatus> all = [];
+        List<T> all = [];
         foreach (string[] some in names.Chunk(ReadsTogether))
         {
-            CoordJobStatus?[] found = await Task.WhenAll(some.Select(TryReadAsync)).ConfigureAwait(false);
-            all.AddRange(found.OfType<CoordJobStatus>());
+            T?[] found = await Task.WhenAll(some.Select(TryReadAsync)).ConfigureAwait(false);
+            all.AddRange(found.OfType<T>());
         }
 
         return all;
 
-        async Task<CoordJobStatus?> TryReadAsync(string name)
+        async Task<T?> TryReadAsync(string name)
         {
             try
             {
@@ -286,15 +331,100 @@ public sealed class CoordJobs(CoordDataSource source)
         }
     }
 
-    // How many hosts a job by key has, and whether some of its keys are running.
-    private static async Task<(int Hosts, bool IsBusy)> ReadHostsAsync(
-        CoordClient client, string name, CancellationToken cancellationToken)
+    private static Task<List<KeyState>> ReadKeysAsync(
+        CoordClient client, string name, IEnumerable<string> keys, CancellationToken cancellationToken) =>
+        ReadEachAsync(keys, async key =>
+        {
+            string path = PathOf(name, key);
+            ZnodeData? node = await client.TryGetAsync(path, cancellationToken).ConfigureAwait(false);
+            return JobState.Parse(node, path) is { } state ? new KeyState(key, state) : null;
+        });
+
+    private static async Task<int> CountHostsAsync(CoordClient client, string name, CancellationToken cancellationToken)
     {
         IReadOnlyList<GroupMember> hosts =
             await new CoordGroup(client, JobState.HostsPath).GetMembersAsync(cancellationToken).ConfigureAwait(false);
-        Stat? runs =
-            await client.ExistsAsync($"{PathOf(name)}/{JobState.Runs}", cancellationToken).ConfigureAwait(false);
-        return (hosts.Count(host => WorkPlanner.NamesOf(host).Contains(name)), runs?.NumChildren > 0);
+        return hosts.Count(host => WorkPlanner.NamesOf(host).Contains(name));
+    }
+
+    private JobState NewKey(JobSchedule schedule) => schedule.Adopt(state: null, Now) with { IsOfKey = true };
+
+    // Returns false if the key is there, or if it had to create the job's folder first.
+    private Task<bool> TryAddKeyAsync(
+        CoordClient client, string name, string key, JobState state, CancellationToken cancellationToken)
+    {
+        return WorkKeys.AddAsync(client, JobState.KeysOf(name), key, TryCreateAsync, cancellationToken);
+
+        async Task<bool> TryCreateAsync(CoordClient adding, string path)
+        {
+            CoordResult<CreatedZnode> created = await adding
+                .TryCreateAsync(path, state.ToBytes(), cancellationToken: cancellationToken).ConfigureAwait(false);
+            if (created.Code == CoordErrorCode.NoNode)
+            {
+                if (!Array.Exists(_ownJobs, job => job.IsKeyed && job.Name == name))
+                {
+                    throw new KeyNotFoundException(
+                        $"There is no job by key '{name}'. Start a host that adds it with AddCoordJobByKey first.");
+                }
+
+                await client.EnsureAsync(JobState.KeysOf(name), cancellationToken).ConfigureAwait(false);
+            }
+
+            return created.Succeeded;
+        }
+    }
+
+    private async Task<bool> RequestAsync(string name, string? key, string path, CancellationToken cancellationToken)
+    {
+        CoordClient client = await source.GetAsync(cancellationToken).ConfigureAwait(false);
+        while (true)
+        {
+            ZnodeData? node =
+                await client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false);
+
+            // The first host to have the job gives this state its schedule.
+            JobState? old = JobState.Parse(node, path);
+            JobState state = old ?? new("", "UTC", Now) { IsOfKey = key is not null };
+            if (state.Obey(JobAction.Request, new(ThisProcess.Name, Now), seen: null) is not { } next)
+            {
+                return false;
+            }
+
+            if (old is null && key is null && !await HasFixedJobAsync(client, name, node, cancellationToken)
+                .ConfigureAwait(false))
+            {
+                throw NoJob(path);
+            }
+
+            if (node is not null)
+            {
+                CoordResult<Stat> written = await WithReserve(client, path)
+                    .TrySetUnchangedAsync(path, next.ToBytes(), node.Stat, cancellationToken).ConfigureAwait(false);
+                if (written.Succeeded)
+                {
+                    return true;
+                }
+            }
+            else if (key is not null
+                && await TryAddKeyAsync(client, name, key, next, cancellationToken).ConfigureAwait(false))
+            {
+                return true;
+            }
+        }
+    }
+
+    // For a job without a state. It creates the znode of one that this application has.
+    private async Task<bool> HasFixedJobAsync(
+        CoordClient client, string name, ZnodeData? node, CancellationToken cancellationToken)
+    {
+        if (Array.Find(_ownJobs, job => job.Name == name) is not { } own)
+        {
+            return node is not null
+                && await client.ExistsAsync(JobState.KeysOf(name), cancellationToken).ConfigureAwait(false) is null;
+        }
+
+        await WithReserve(client, PathOf(name)).EnsureAsync(PathOf(name), cancellationToken).ConfigureAwait(false);
+        return !own.IsKeyed;
     }
 
     private async Task<CoordJobStatus?> ReadAsync(
@@ -308,28 +438,37 @@ public sealed class CoordJobs(CoordDataSource source)
             return null;
         }
 
-        if (key is not null)
+        if (key is null)
         {
-            (int hosts, bool isBusy) = await ReadHostsAsync(client, name, cancellationToken).ConfigureAwait(false);
-            return new(name, state, hosts, Now, key, isBusy);
+            Stat? runners =
+                await client.ExistsAsync($"{path}/{JobState.Runners}", cancellationToken).ConfigureAwait(false);
+            return new(name, state, runners?.NumChildren ?? 0, Now);
         }
 
-        Stat? runners = await client.ExistsAsync($"{path}/{JobState.Runners}", cancellationToken).ConfigureAwait(false);
-        return new(name, state, runners?.NumChildren ?? 0, Now);
+        int hosts = await CountHostsAsync(client, name, cancellationToken).ConfigureAwait(false);
+        var alone = new CoordJobStatus(name, state, hosts, Now, key);
+        if (!alone.IsOverdue)
+        {
+            return alone;
+        }
+
+        // It may only be waiting for a place.
+        IReadOnlyList<string> running = await WorkKeys
+            .ListAsync(client, $"{PathOf(name)}/{JobState.Runs}", cancellationToken).ConfigureAwait(false);
+        List<KeyState> others = await ReadKeysAsync(client, name, running, cancellationToken).ConfigureAwait(false);
+        return new(name, state, hosts, Now, key, JobLine.Of(others, Now));
     }
 
     private async Task<bool> OrderAsync(
         string path, JobAction action, string? seen, CancellationToken cancellationToken)
     {
-        var order = new JobOrder(JobRunner.Runner, Now);
+        var order = new JobOrder(ThisProcess.Name, Now);
         CoordClient client = WithReserve(await source.GetAsync(cancellationToken).ConfigureAwait(false), path);
         while (true)
         {
             ZnodeData? node =
                 await client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false);
-            JobState state = JobState.Parse(node, path) ?? throw new KeyNotFoundException(JobState.IsKeyPath(path)
-                ? $"There is no such key: {path}"
-                : $"There is no job at {path}. If it is a job by key, name a key.");
+            JobState state = JobState.Parse(node, path) ?? throw NoJob(path);
             if (state.Obey(action, order, seen) is not { } next)
             {
                 return false;

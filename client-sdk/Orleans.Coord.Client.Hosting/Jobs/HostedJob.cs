@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using Orleans.Coord.Jute;
@@ -9,7 +8,7 @@ namespace Orleans.Coord.Client.Hosting;
 internal interface IJobRunner
 {
     /// <summary>Runs the job until the host stops. The task ends when the locks are released.</summary>
-    Task RunAsync(CancellationToken stopping);
+    Task RunAsync();
 
     /// <summary>Takes a new assignment: each key's hosts, the chosen one first. It does not block.</summary>
     void Follow(IReadOnlyDictionary<string, string[]> plan);
@@ -30,7 +29,7 @@ internal sealed class HostedJob
         (_added, _planner, Host) = (added, planner, host);
         _schedule = added.Check(host.Services);
         _reserved = source.UsingReserve(ReserveLevel.Cluster, Path);
-        Log = host.LogOf(added.Class);
+        Log = host.Work.LogOf(added.Class);
 
         // Keys grow with the application, so they get no room on a low disk. Their records have a fixed size, and their
         // locks are few, so they go on in a full tree.
@@ -52,35 +51,26 @@ internal sealed class HostedJob
     /// <summary>Its writes to the job's znodes use the servers' reserve.</summary>
     public CoordDataSource Source { get; }
 
+    /// <summary>Makes the job's timers.</summary>
     public TimeProvider Clock => Source.TimeProvider;
+
+    /// <inheritdoc cref="JobClock.Now"/>
+    public DateTimeOffset Now => Host.Clock.Now;
 
     public ILogger Log { get; }
 
     public IJobRunner Runner { get; }
 
-    /// <summary>The error, unless it only says that no server answers. The client's health shows that.</summary>
-    public static Exception? RefusalIn(Exception? error) =>
-        error is SessionLostException or ObjectDisposedException or TimeoutException
-            or CoordException { Code: CoordErrorCode.ConnectionLoss or CoordErrorCode.OperationTimeout }
-            ? null
-            : error;
-
     /// <exception cref="FormatException">This host cannot read a key's schedule or time zone.</exception>
-    public JobSchedule ScheduleOf(JobState state) => _schedule ?? new(state.Schedule, state.TimeZone, Options);
-
-    /// <summary>Notes why the job cannot run here. Returns whether to log it, as many jobs share a cause.</summary>
-    public bool NoteFault(Exception error)
-    {
-        _fault = RefusalIn(error) ?? _fault;
-        return Host.Causes.IsNew("jobs", error);
-    }
+    public JobSchedule ScheduleOf(JobState state) =>
+        _schedule ?? JobSchedule.Stored(state.Schedule, state.TimeZone, Options);
 
     /// <summary>
     /// The refusal that keeps the job from running; null if there is none. A job without keys needs only one host, so
     /// a refusal counts only while the job's status shows that it does not run.
     /// </summary>
     public Exception? FaultBeside(CoordJobStatus? status) =>
-        Runner is KeyedJobRunner keyed ? _fault ?? RefusalIn(_planner.Fault) ?? keyed.Fault
+        Runner is KeyedJobRunner keyed ? _fault ?? ErrorText.RefusalIn(_planner.Fault) ?? keyed.Fault
         : status is null or { Hosts: 0 } or { IsOverdue: true } ? _fault
         : null;
 
@@ -89,6 +79,31 @@ internal sealed class HostedJob
     /// <summary>The level for a message. A cause that many keys share gets the given one only for the first.</summary>
     public LogLevel LevelOf(string message, Exception? error, LogLevel level) =>
         _schedule is not null || Host.Causes.IsNew($"{message} {Name}", error) ? level : LogLevel.Debug;
+
+    /// <summary>
+    /// Logs that a state is from the future. Going back by itself could run finished occurrences again.
+    /// </summary>
+    public void WarnIfAhead(JobState state, string? key)
+    {
+        DateTimeOffset now = Now;
+        if (state.IsAhead(now) && Host.Clock.Problem is null && Host.Causes.IsNew($"ahead {Name}", null))
+        {
+            JobLog.Ahead(Log, CoordJobStatus.TitleOf(Name, key), state.Next, state.Reached, now, Name);
+        }
+    }
+
+    /// <summary>
+    /// Logs that a run was found interrupted. A stop that has ended it properly is no cause for concern.
+    /// </summary>
+    public void LogInterrupted(JobRecord cut, JobState adopted, string? key)
+    {
+        bool repeats = adopted.Last!.IsOpen;
+        LogLevel level = cut is { EndedAt: not null, Error: null } && repeats
+            ? LevelOf("repeated", null, LogLevel.Information)
+            : LevelOf(nameof(JobLog.Interrupted), null, LogLevel.Warning);
+        string title = CoordJobStatus.TitleOf(Name, key);
+        JobLog.Interrupted(Log, level, title, cut.ScheduledFor, cut.Runner, repeats);
+    }
 
     /// <summary>Gives the name to this application, however long that takes.</summary>
     /// <exception cref="OptionsValidationException">Another application has it.</exception>
@@ -111,14 +126,19 @@ internal sealed class HostedJob
         }
     }
 
-    /// <summary>Notes and logs an error of the servers, and waits before the next attempt.</summary>
-    public Task PauseAfterAsync(Exception error, TermPace pace)
+    /// <summary>Notes an error that keeps the job from running here, and logs it unless many jobs share it.</summary>
+    public void Report(Exception error)
     {
         if (!Host.Stopping.IsCancellationRequested && error is not SessionLostException && NoteFault(error))
         {
             JobLog.CannotRun(Log, LogLevel.Error, Name, error);
         }
+    }
 
+    /// <summary>Reports an error of the servers, and waits before the next attempt.</summary>
+    public Task PauseAfterAsync(Exception error, TermPace pace)
+    {
+        Report(error);
         return Task.Delay(pace.DelayAfter(TimeSpan.Zero), Source.Options.TimeProvider, Host.Stopping);
     }
 
@@ -132,37 +152,28 @@ internal sealed class HostedJob
     }
 
     /// <summary>Does the work of a run, with an instance from a service scope of its own.</summary>
-    public async Task WorkAsync(CoordJobRun run, CancellationToken cancellationToken)
+    public Task WorkAsync(CoordJobRun run, CancellationToken cancellationToken) =>
+        Host.Services.RunInScopeAsync<ICoordJob>(_added.Class, job => job.RunAsync(run, cancellationToken), error =>
+        {
+            LogLevel level = LevelOf(nameof(JobLog.NotDisposed), error, LogLevel.Warning);
+            JobLog.NotDisposed(Log, level, Name, error);
+        });
+
+    private bool NoteFault(Exception error)
     {
-        AsyncServiceScope scope = Host.Services.CreateAsyncScope();
-        try
-        {
-            await ((ICoordJob)scope.ServiceProvider.GetRequiredService(_added.Class)).RunAsync(run, cancellationToken)
-                .ConfigureAwait(false);
-        }
-        catch
-        {
-            try
-            {
-                await scope.DisposeAsync().ConfigureAwait(false);
-            }
-            catch (Exception e)
-            {
-                // It must not hide the job's own error, which is often its cause.
-                LogLevel level = LevelOf(nameof(JobLog.NotDisposed), e, LogLevel.Warning);
-                JobLog.NotDisposed(Log, level, Name, e);
-            }
-
-            throw;
-        }
-
-        await scope.DisposeAsync().ConfigureAwait(false);
+        _fault = ErrorText.RefusalIn(error) ?? _fault;
+        return Host.Causes.IsNew("jobs", error);
     }
 
     private async Task ClaimNameAsync(CoordClient client, CancellationToken cancellationToken)
     {
+        if (WorkOwner.Of(Host.Services, Options.ClientKey, Options.Application) is not { } application)
+        {
+            await client.EnsureAsync(Path, cancellationToken).ConfigureAwait(false);
+            return;
+        }
+
         string record = Path + "/application";
-        string application = Options.Application ?? WorkOwner.Program;
         if (Options.Application is null
             && await client.ExistsAsync(record, cancellationToken).ConfigureAwait(false) is null)
         {

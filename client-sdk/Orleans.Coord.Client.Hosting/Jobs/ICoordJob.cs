@@ -1,8 +1,8 @@
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
-/// Work that runs on a schedule, in one of all the processes that have added it with <c>AddCoordJob</c>. Each run gets
-/// an instance from a service scope of its own.
+/// Work that runs on a schedule or on request, in one of all the processes that have added it with
+/// <c>AddCoordJob</c>. Each run gets an instance from a service scope of its own.
 /// </summary>
 public interface ICoordJob
 {
@@ -10,7 +10,7 @@ public interface ICoordJob
     /// <param name="run">Which occurrence this is, and the run's fencing token.</param>
     /// <param name="cancellationToken">Cancelled when this process loses the job, before another can have it. Also
     /// when the run's time is over, when its key is removed, and <see cref="CoordJobOptions.StopGrace"/> after the host
-    /// has begun to stop. A run that ends after that has not succeeded, even if it returns, unless it has called
-    /// <see cref="CoordJobRun.CompleteAsync"/>.</param>
+    /// has begun to stop or has gone on standby. A run that ends after that has not succeeded, even if it returns,
+    /// unless it has called <see cref="CoordJobRun.CompleteAsync"/>.</param>
     Task RunAsync(CoordJobRun run, CancellationToken cancellationToken);
 }

@@ -1,32 +1,57 @@
-using System.Security.Cryptography;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Logging.Abstractions;
-using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Client.Hosting;
 
-/// <summary>What all jobs of one host share.</summary>
-/// <param name="Services">The application's services.</param>
-/// <param name="Stopping">Cancelled when the host begins to stop. No run begins after that.</param>
-/// <param name="Stopped">Cancelled when the host no longer waits for its runs.</param>
-internal sealed record JobHost(IServiceProvider Services, CancellationToken Stopping, CancellationToken Stopped)
+/// <summary>What the jobs of one host and one client share.</summary>
+internal sealed class JobHost
 {
-    /// <summary>
-    /// Its name among the hosts. A container that restarts has the same machine and process, and must not wait until
-    /// its old session has ended.
-    /// </summary>
-    public string Id { get; } = RandomNumberGenerator.GetHexString(10, lowercase: true);
+    public JobHost(
+        IServiceProvider services, CoordDataSource source, string? clientKey, LastTries lastTries,
+        CancellationToken stopping, CancellationToken stopped)
+    {
+        (Services, LastTries, Stopping, Stopped) = (services, lastTries, stopping, stopped);
+        Work = services.GetRequiredService<WorkHost>();
+        Clock = new(source, clientKey is null ? services.GetService<ReferenceClock>() : null, Work, Gate);
+        Work.Gate.Changed += FollowStandby;
+        FollowStandby();
 
-    /// <summary>Its name in the jobs' locks.</summary>
-    public string Candidate => $"{JobRunner.Runner} {Id}";
+        void FollowStandby() => Gate.Set(Closures.Standby, !Work.Gate.IsOpen);
+    }
+
+    /// <summary>The application's services.</summary>
+    public IServiceProvider Services { get; }
+
+    public WorkHost Work { get; }
+
+    /// <summary>Closed during standby, and while the clock is wrong.</summary>
+    public WorkGate Gate { get; } = new();
+
+    public JobClock Clock { get; }
+
+    public LastTries LastTries { get; }
+
+    /// <summary>Cancelled when the host begins to stop. No run begins after that.</summary>
+    public CancellationToken Stopping { get; }
+
+    /// <summary>Cancelled when the host no longer waits for its runs.</summary>
+    public CancellationToken Stopped { get; }
+
+    /// <summary>Its name in the jobs' locks. The other hosts find it there by the id at its end.</summary>
+    public string Candidate => $"{ThisProcess.Name} {Work.Id}";
 
     public CauseLog Causes { get; } = new(TimeProvider.System);
 
-    public ILogger LogOf(Type type) => Services.GetService<ILoggerFactory>()?.CreateLogger(type) ?? NullLogger.Instance;
+    /// <summary>Waits until a run may begin. Dispose the result when its work has ended.</summary>
+    public async Task<IDisposable> AdmitAsync(bool isLastTry, CancellationToken stop)
+    {
+        // After a jump of the clock, the next check either ends the doubt or closes the gate.
+        using var end = CancellationTokenSource.CreateLinkedTokenSource(stop, Gate.Closed);
+        for (_ = Clock.Now; Clock.IsInDoubt;)
+        {
+            await Task.Delay(Refusals.Pause, end.Token).ConfigureAwait(false);
+        }
 
-    /// <summary>Spreads the jobs of one client, and their keys, over the hosts.</summary>
-    public WorkPlanner PlannerOf(CoordDataSource source, IEnumerable<WorkKind> jobs) => new(
-        source.UsingReserve(ReserveLevel.Cluster, JobState.HostsPath), JobState.HostsPath, Id, [.. jobs],
-        LogOf(typeof(JobService)));
+        end.Token.ThrowIfCancellationRequested();
+        return await LastTries.EnterAsync(isLastTry, end.Token).ConfigureAwait(false);
+    }
 }

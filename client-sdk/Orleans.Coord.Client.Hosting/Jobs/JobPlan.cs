@@ -3,43 +3,95 @@ namespace Orleans.Coord.Client.Hosting;
 /// <summary>What a job's runner makes of the job's state. It reads no clock, and sends nothing.</summary>
 internal static class JobPlan
 {
-    private const int MaxErrorLength = 500;
+    // A key's state has a fixed size, and a paused key may be given one schedule after the other.
+    private const int MaxFormer = 4;
+
+    // With the default options, exceptions are retried for this long, and at least this often.
+    private static readonly TimeSpan FurtherRetries = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan LongestDefaultDelay = TimeSpan.FromMinutes(1);
 
     /// <summary>The state as a runner with this schedule takes it over, between two of its runs.</summary>
-    public static JobState Adopt(this JobSchedule job, JobState? state, DateTimeOffset now)
+    /// <param name="job">The runner's schedule.</param>
+    /// <param name="state">The stored state; null if there is none.</param>
+    /// <param name="now">The time.</param>
+    /// <param name="since">When a host first had the schedule; null for now.</param>
+    public static JobState Adopt(
+        this JobSchedule job, JobState? state, DateTimeOffset now, DateTimeOffset? since = null)
     {
-        state = job.WithSchedule(state ?? new(job.Text, job.TimeZone, After: now), now);
+        state = job.WithSchedule(state ?? new(job.Text, job.TimeZone, After: now), now, since);
         if (state.Last is { Outcome: JobOutcomes.Running } run)
         {
             state = state with { Last = job.Interrupted(run, now) };
+        }
+        else if (state is { Last: { Outcome: JobOutcomes.Retrying } waiting, Paused: null, Requested: null }
+            && job.Options.HasDefaultRetries && waiting.Failures > job.Options.Retries && job.Next(state, now) <= now)
+        {
+            // An outage or a pause has delayed a further retry until the next occurrence.
+            state = state with { Last = waiting with { Outcome = JobOutcomes.Failed, RetriesUntil = null } };
         }
 
         // Otherwise a paused job would write each occurrence that passes.
         return state is { Paused: not null, Next: not null } ? state : job.WithNext(state, now);
     }
 
-    /// <summary>The state with this schedule. A new one has missed nothing, but an open occurrence goes on.</summary>
-    public static JobState WithSchedule(this JobSchedule job, JobState state, DateTimeOffset now)
+    public static bool IsThatOf(this JobSchedule job, JobState state) =>
+        state.Schedule == job.Text && state.TimeZone == job.TimeZone;
+
+    /// <summary>
+    /// The state with this schedule. It counts from when a host first had it. What was due under the old one stays due,
+    /// and an open occurrence goes on.
+    /// </summary>
+    public static JobState WithSchedule(
+        this JobSchedule job, JobState state, DateTimeOffset now, DateTimeOffset? since = null)
     {
-        if (state.Schedule == job.Text && state.TimeZone == job.TimeZone)
+        if (job.IsThatOf(state))
         {
             return state;
         }
 
-        DateTimeOffset after = now > state.After ? now : state.After;
-        state = state with { Schedule = job.Text, TimeZone = job.TimeZone, After = after };
+        var old = new FormerSchedule(state.Schedule, state.TimeZone, state.Since, Until: now);
+        bool wasDue = job.HasDue(old, state.After) ?? state.Next <= now;
+        IReadOnlyList<FormerSchedule> former = wasDue ? [.. state.Former ?? [], old] : state.Former ?? [];
+        state = job.WithoutSpentSchedules(state with
+        {
+            Schedule = job.Text,
+            TimeZone = job.TimeZone,
+            Former = [.. former.TakeLast(MaxFormer)],
+            Since = since < now ? since : now,
+        });
         return state.Last is { IsOpen: true } ? state : job.WithNext(state, now);
     }
 
-    /// <summary>When the runner begins the next run; null if only an operator can cause one.</summary>
+    /// <summary>When the runner begins the next run; null if only somebody's order can cause one.</summary>
     public static DateTimeOffset? DueAt(this JobState state, DateTimeOffset now)
     {
+        if (state.Requested is not null)
+        {
+            return now;
+        }
+
         // A run by hand gets its retries during a pause too.
-        bool waits = state.Paused is not null && state.Last is not { IsOpen: true, RequestedBy: not null };
-        return state.Requested is not null ? now : waits ? null : state.Next;
+        if (state.Paused is not null && state.Last is not { IsOpen: true, RequestedBy: not null, IsAsked: false })
+        {
+            return null;
+        }
+
+        return state is { Asked: not null, Last: not { IsOpen: true } } && !(state.Next < now) ? now : state.Next;
     }
 
+    /// <summary>
+    /// Whether the next run of an adopted state follows a crash, and a further crash would be the last.
+    /// </summary>
+    public static bool IsLastTry(this JobSchedule job, JobState state) =>
+        state.Last is { IsOpen: true, Crashes: > 0 } run && job.IsLastCrash(run);
+
     /// <summary>The state with which a runner claims the run that is due.</summary>
+    /// <param name="job">The runner's schedule.</param>
+    /// <param name="state">The adopted state.</param>
+    /// <param name="zxid">The zxid of the stored state.</param>
+    /// <param name="runner">The name of the process.</param>
+    /// <param name="host">Its id among the hosts.</param>
+    /// <param name="now">The time.</param>
     public static JobState Claim(
         this JobSchedule job, JobState state, long zxid, string runner, string host, DateTimeOffset now)
     {
@@ -50,41 +102,61 @@ internal static class JobPlan
         };
         if (state.Last is { IsOpen: true } open)
         {
+            // An operator's request is this attempt. One from code waits for a run of its own.
             return (state with { Requested = null }).Begin(run with
             {
                 ScheduledFor = open.ScheduledFor,
                 Attempt = open.Attempt + 1,
                 Failures = open.Failures,
+                Crashes = open.Crashes,
+                RetriesUntil = open.RetriesUntil,
                 RequestedBy = state.Requested?.By ?? open.RequestedBy,
+                IsAsked = open.IsAsked && state.Requested is null,
                 Request = open.Request,
             });
         }
 
-        if (state is { Paused: null, Next: { } due } && due <= now)
+        // The older one goes first, so a job that is always due still serves its requests.
+        JobOrder? order = state.Requested ?? state.Asked;
+        if (state is { Paused: null, Next: { } due } && due <= now && !(order?.At < due))
         {
-            return (state with { After = due }).Begin(run with { ScheduledFor = due });
+            return job.WithoutSpentSchedules(state with { After = due }).Begin(run with { ScheduledFor = due });
         }
 
-        JobOrder order = state.Requested!;
-        return (state with { Requested = null })
-            .Begin(run with { ScheduledFor = order.At, RequestedBy = order.By, Request = zxid });
+        return (state with { Requested = null, Asked = null }).Begin(run with
+        {
+            ScheduledFor = order!.At,
+            RequestedBy = order.By,
+            IsAsked = state.Requested is null,
+            Request = zxid,
+        });
     }
 
-    /// <summary>The record of a run that has returned or thrown, while its runner still wanted it.</summary>
-    public static JobRecord End(this JobRecord run, CoordJobOptions options, Exception? error, DateTimeOffset now)
-    {
-        run = run with { EndedAt = now, Deadline = null };
-        if (error is null)
-        {
-            return run with { Outcome = JobOutcomes.Succeeded };
-        }
+    /// <summary>The state without a claim whose run has not begun, but with what others have written since.</summary>
+    public static JobState Unclaim(this JobSchedule job, JobState before, JobState current, DateTimeOffset now) =>
+        job.WithSchedule(
+            before with { Paused = current.Paused, Asked = before.Asked ?? current.Asked, Requests = current.Requests },
+            now);
 
-        bool isLast = options.AtMostOnce || run.Failures >= options.Retries;
+    /// <summary>The record of a run that has returned, while its runner still wanted it.</summary>
+    public static JobRecord Succeeded(this JobRecord run, DateTimeOffset now) =>
+        run with { EndedAt = now, Deadline = null, RetriesUntil = null, Outcome = JobOutcomes.Succeeded };
+
+    /// <summary>The record of a claimed run that has thrown, while its runner still wanted it.</summary>
+    public static JobRecord Threw(this JobSchedule job, JobState claim, Exception error, DateTimeOffset now)
+    {
+        JobRecord run = claim.Last!;
+        DateTimeOffset? until = job.Options.HasDefaultRetries ? run.RetriesUntil ?? now + FurtherRetries : null;
+        bool isOvertaken = claim.Paused is null && job.Next(claim, now) <= now + job.DelayAfter(run.Failures + 1);
+        bool retries = !job.Options.AtMostOnce && (run.Failures < job.Options.Retries || (now < until && !isOvertaken));
         return run with
         {
+            EndedAt = now,
+            Deadline = null,
             Failures = run.Failures + 1,
-            Outcome = isLast ? JobOutcomes.Failed : JobOutcomes.Retrying,
-            Error = TextOf(error),
+            RetriesUntil = retries ? until : null,
+            Outcome = retries ? JobOutcomes.Retrying : JobOutcomes.Failed,
+            Error = ErrorText.Of(error),
         };
     }
 
@@ -96,25 +168,32 @@ internal static class JobPlan
             { Outcome: JobOutcomes.Running } cut => cut.EndedAt < now ? cut.EndedAt : now,
             { Outcome: JobOutcomes.Retrying } failed =>
                 (failed.EndedAt ?? failed.StartedAt) + job.DelayAfter(failed.Failures),
-            _ => job.Next(state.After, now),
+            _ => job.Next(state, now),
         },
     };
 
-    // The innermost exception is often the only one that names the cause, so each gets its share of the room.
-    private static string TextOf(Exception error)
+    // The wait after a number of failed runs of one occurrence.
+    private static TimeSpan DelayAfter(this JobSchedule job, int failures)
     {
-        const string Separator = " ---> ";
-        List<string> chain = [];
-        for (Exception? one = error; one is not null; one = one.InnerException)
-        {
-            chain.Add($"{one.GetType().Name}: {one.Message}");
-        }
-
-        chain = chain.Count > 4 ? [.. chain[..2], .. chain[^2..]] : chain;
-        int room = MaxErrorLength - (Separator.Length * (chain.Count - 1));
-        int share = chain.Sum(static text => text.Length) > room ? room / chain.Count : room;
-        return string.Join(Separator, chain.Select(text => text.Length > share ? text[..share] : text));
+        long first = job.Options.RetryDelay.Ticks;
+        long longest =
+            job.Options.HasDefaultRetries ? LongestDefaultDelay.Ticks : Math.Max(first, TimeSpan.TicksPerDay);
+        return TimeSpan.FromTicks((long)Math.Min(first * Math.Pow(2, failures - 1), longest));
     }
+
+    // Once nothing is due under a former schedule, the time up to the start of the current one is done with.
+    private static JobState WithoutSpentSchedules(this JobSchedule job, JobState state)
+    {
+        FormerSchedule[] left = [.. (state.Former ?? []).Where(former => job.HasDue(former, state.After)
+            ?? state.After < former.Until)];
+        return left.Length > 0
+            ? state with { Former = left }
+            : state with { Former = null, Since = null, After = JobState.Later(state.After, state.Since) };
+    }
+
+    // The further retries of the default are for exceptions, so they neither add to those of crashes nor use them up.
+    private static bool IsLastCrash(this JobSchedule job, JobRecord run) =>
+        (job.Options.HasDefaultRetries ? run.Crashes : run.Failures) >= job.Options.Retries;
 
     private static JobRecord Interrupted(this JobSchedule job, JobRecord run, DateTimeOffset now)
     {
@@ -125,7 +204,8 @@ internal static class JobPlan
             {
                 EndedAt = now,
                 Failures = run.Failures + 1,
-                Outcome = run.Failures >= job.Options.Retries ? JobOutcomes.Failed : JobOutcomes.Running,
+                Crashes = run.Crashes + 1,
+                Outcome = job.IsLastCrash(run) ? JobOutcomes.Failed : JobOutcomes.Running,
                 Error = "Its process ended or lost its session, or somebody freed its lock",
             };
         }

@@ -21,6 +21,7 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
 
     private readonly CancellationTokenSource _cut = new();
     private readonly JobRecord _claim = claim.Last!;
+    private readonly CancellationToken _gateClosed = job.Host.Gate.Closed;
 
     // Most runs end without an operator's write in between, and so need no read.
     private bool _isClaimCurrent = true;
@@ -47,6 +48,9 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
     protected string Path => written.Path;
 
     protected bool IsCompleted { get; private set; }
+
+    // Whether the host stops, or gives its work away.
+    private bool IsLeaving => job.Host.Stopping.IsCancellationRequested || _gateClosed.IsCancellationRequested;
 
     private string Title => CoordJobStatus.TitleOf(Name, Key);
 
@@ -77,11 +81,10 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
     /// <param name="worked">Called when the work has ended, before that is recorded.</param>
     public async Task<bool> RunAsync(JobState before, Action? worked = null)
     {
-        if (job.Host.Stopping.IsCancellationRequested)
+        if (IsLeaving)
         {
             // The run has not begun. The next host must not take the claim for a crash.
-            await EndAsync(current => job.ScheduleOf(current)
-                .WithSchedule(before with { Paused = current.Paused }, job.Clock.GetUtcNow())).ConfigureAwait(false);
+            await EndAsync(current => job.ScheduleOf(current).Unclaim(before, current, job.Now)).ConfigureAwait(false);
             return false;
         }
 
@@ -104,7 +107,7 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
             (JobState? state, Stat read) = await ReadClaimedAsync(cancellationToken).ConfigureAwait(false);
             JobState ended = WithEnd(
                 state ?? throw new TransactionFailedException(CoordErrorCode.BadVersion, Path, 1),
-                _claim.End(job.Options, error: null, job.Clock.GetUtcNow()));
+                _claim.Succeeded(job.Now));
             all = Completing(Write(hold.CreateGuardedTransaction(), Path, ended, read));
             with(all);
         }
@@ -156,7 +159,7 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
         LogLevel level = Key is null ? LogLevel.Information : LogLevel.Debug;
         JobLog.Started(job.Log, level, Title, ScheduledFor, Attempt, FencingToken);
         JobRecord end = await WorkAsync().ConfigureAwait(false);
-        end = IsCompleted ? _claim.End(job.Options, error: null, job.Clock.GetUtcNow()) : end;
+        end = IsCompleted ? _claim.Succeeded(job.Now) : end;
         JobTelemetry.Ended(span, Name, end, Stopwatch.GetElapsedTime(began));
         return end;
     }
@@ -170,10 +173,8 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
         using ITimer? overrun = timeout is null
             ? null
             : job.Clock.CreateTimer(_ => LogOverrun(), null, timeout.Value + TimeToStop, WarningInterval);
-
-        // The grace follows the machine's clock, as does whoever waits to kill this process.
-        using CancellationTokenRegistration grace = job.Host.Stopping.Register(
-            () => TokenThreads.CancelAfter(_cut, job.Options.StopGrace, TimeProvider.System));
+        using CancellationTokenRegistration grace = job.Host.Stopping.Register(CancelAfterGrace);
+        using CancellationTokenRegistration closed = _gateClosed.Register(CancelAfterGrace);
         using CancellationTokenRegistration stopped = job.Host.Stopped.Register(Cancel);
         try
         {
@@ -181,8 +182,7 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
         }
         catch (Exception e)
         {
-            bool isInterrupted = !hold.IsHeld || _cut.IsCancellationRequested
-                || job.Host.Stopping.IsCancellationRequested;
+            bool isInterrupted = !hold.IsHeld || _cut.IsCancellationRequested || IsLeaving;
             return isInterrupted ? Interrupted(e is OperationCanceledException ? null : e)
                 : e is OperationCanceledException && time.IsCancellationRequested
                     ? Failed(new TimeoutException($"The run took longer than {timeout}", e))
@@ -191,7 +191,7 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
 
         if (IsCompleted || !link.Token.IsCancellationRequested)
         {
-            return _claim.End(job.Options, error: null, job.Clock.GetUtcNow());
+            return _claim.Succeeded(job.Now);
         }
 
         // Nobody can tell whether it has finished, or has given up because of its token. A repeat loses no work. But a
@@ -204,6 +204,9 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
             : Interrupted(null);
     }
 
+    // The grace follows the machine's clock, as does whoever waits to kill this process.
+    private void CancelAfterGrace() => TokenThreads.CancelAfter(_cut, job.Options.StopGrace, TimeProvider.System);
+
     private void LogOverrun()
     {
         LogLevel level = job.LevelOf(nameof(JobLog.Overrun), null, LogLevel.Error);
@@ -212,21 +215,24 @@ internal abstract class JobRun(HostedJob job, HeldZnode hold, JobState claim, Se
 
     private JobRecord Interrupted(Exception? error)
     {
-        LogLevel level = job.LevelOf(nameof(JobLog.Stopped), error, LogLevel.Warning);
+        // A deployment interrupts runs, and loses nothing by it.
+        LogLevel level = IsLeaving && error is null && !job.Options.AtMostOnce
+            ? job.LevelOf("left", null, LogLevel.Information)
+            : job.LevelOf(nameof(JobLog.Stopped), error, LogLevel.Warning);
         JobLog.Stopped(job.Log, level, Title, ScheduledFor, error);
-        return _claim with { EndedAt = job.Clock.GetUtcNow() };
+        return _claim with { EndedAt = job.Now };
     }
 
     private JobRecord Failed(Exception error)
     {
         LogLevel level = job.LevelOf(nameof(JobLog.Failed), error, LogLevel.Error);
         JobLog.Failed(job.Log, level, Title, ScheduledFor, Attempt, error);
-        return _claim.End(job.Options, error, job.Clock.GetUtcNow());
+        return job.ScheduleOf(claim).Threw(claim, error, job.Now);
     }
 
     private JobState WithEnd(JobState state, JobRecord end)
     {
-        DateTimeOffset now = job.Clock.GetUtcNow();
+        DateTimeOffset now = job.Now;
         try
         {
             return job.ScheduleOf(state).WithNext(state with { Last = end }, now);

@@ -1,40 +1,30 @@
-using Microsoft.Extensions.Logging;
+using System.Text.Json;
 
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
-/// Runs a job without keys while this host leads the job's election. It claims each run with a write to the job's
-/// znode, which is guarded by the leadership and by the znode's version. Between two runs it passes the job on to the
-/// host that the assignment has chosen.
+/// Runs a job without keys. All its hosts stand in the job's election, and the leader claims each run with a write to
+/// the job's znode, which is guarded by the leadership and by the znode's version. Between two runs it passes the job
+/// on to the host that the assignment has chosen.
 /// </summary>
-internal sealed class JobRunner(HostedJob job, JobSchedule schedule)
-    : LeaderBackgroundService(job.Source, job.RunnersPath, job.Host.Candidate), IJobRunner
+internal sealed class JobRunner : WorkKey, IJobRunner
 {
-    // Timers do not follow the wall clock when it is set, or when the machine sleeps.
-    private const int LongestSleepMs = 60_000;
-
-    /// <summary>This machine and process.</summary>
-    public static readonly string Runner = $"{Environment.MachineName}:{Environment.ProcessId}";
-
-    // The clocks of two machines may differ by that much.
-    private static readonly TimeSpan ClockSkew = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan WarningInterval = TimeSpan.FromHours(1);
-
-    private readonly TimeProvider _clock = job.Clock;
+    private readonly HostedJob _job;
+    private readonly JobSchedule _schedule;
     private volatile Plan _plan = new([], default);
-    private long? _warnedAt;
+    private DateTimeOffset? _since;
 
-    /// <summary>Waits until a time, or until a task ends, but at most for a minute.</summary>
-    public static async Task SleepAsync(
-        DateTimeOffset? until, Task changed, TimeProvider clock, CancellationToken cancellationToken)
+    public JobRunner(HostedJob job, JobSchedule schedule)
+        : base(new(Leaving.WhenAsked, places: 1, job.Source.Options.TimeProvider, now: null, job.Host.Stopping))
     {
-        // Timers count whole milliseconds.
-        double leftMs = Math.Ceiling((until - clock.GetUtcNow())?.TotalMilliseconds ?? LongestSleepMs);
-        await changed
-            .WaitAsync(TimeSpan.FromMilliseconds(Math.Clamp(leftMs, 0, LongestSleepMs)), clock, cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        cancellationToken.ThrowIfCancellationRequested();
+        (_job, _schedule) = (job, schedule);
+        job.Host.Gate.Changed += () => Loop.Reconsider(this);
     }
+
+    public override KeyFacts Facts => new(Math.Max(Array.IndexOf(_plan.Hosts, _job.Host.Work.Id), 0), TimeSpan.Zero)
+    {
+        IsPaused = !_job.Host.Gate.IsOpen,
+    };
 
     /// <summary>Reads a znode. The task ends when it is worth reading again.</summary>
     public static async Task<(ZnodeData? Node, Task Changed)> WatchAsync(
@@ -54,42 +44,108 @@ internal sealed class JobRunner(HostedJob job, JobSchedule schedule)
         }
     }
 
-    public Task RunAsync(CancellationToken stopping) => ExecuteAsync(stopping);
+    public Task RunAsync()
+    {
+        Loop.Reconsider(this);
+        return Loop.RunAsync();
+    }
 
     public void Follow(IReadOnlyDictionary<string, string[]> plan)
     {
         string[] hosts = plan.GetValueOrDefault("", []);
         if (!hosts.SequenceEqual(_plan.Hosts))
         {
-            _plan = new(hosts, _clock.GetUtcNow());
+            _plan = new(hosts, _job.Now);
+            Loop.Reconsider(this);
         }
     }
 
-    protected override bool StandsAgainAfter(Exception error) => error is not OperationCanceledException;
-
-    private protected override bool IsNews(Exception error) => job.NoteFault(error);
-
-    protected override async Task LeadAsync(CoordHandle leadership, CancellationToken lost)
+    public override async Task<WorkEnd> AttemptAsync(WorkAttempt attempt)
     {
-        CoordClient client = job.Source.Current;
+        CancellationToken stop = attempt.Stop.Token;
+        try
+        {
+            CoordClient client = await _job.Source.WaitForConnectedAsync(stop).ConfigureAwait(false);
+            _since ??= await AnnounceScheduleAsync(client, stop).ConfigureAwait(false);
+            await new CoordElection(client, _job.RunnersPath, _job.Host.Candidate).RunOrWithdrawAsync(
+                client, (leadership, lost) => LeadAsync(attempt, client, (HeldZnode)leadership, lost), stop)
+                .ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            // The host stops, takes no work, or has lost the job.
+        }
+        catch (Exception e)
+        {
+            _job.Report(e);
+        }
+
+        return WorkEnd.Term;
+    }
+
+    // Only the leader's schedule is in the state. In a rolling release that is the old one for a while, and the time of
+    // the new one may pass meanwhile. So the first host that has a new schedule notes since when.
+    private async Task<DateTimeOffset> AnnounceScheduleAsync(CoordClient client, CancellationToken stop)
+    {
+        string path = $"{_job.Path}/{JobState.Coming}";
+        var own = new ComingSchedule(_schedule.Text, _schedule.TimeZone, _job.Now);
+        ZnodeData?[] stored = await Task.WhenAll(client.ReadAsync(_job.Path, stop), client.ReadAsync(path, stop))
+            .ConfigureAwait(false);
+        ComingSchedule? noted = Parse(stored[1]);
+        bool isNoted = noted == own with { Since = noted?.Since ?? default };
+        if (JobState.Parse(stored[0], _job.Path) is { } state && !_schedule.IsThatOf(state))
+        {
+            if (isNoted)
+            {
+                return noted!.Since;
+            }
+
+            byte[] note = JsonSerializer.SerializeToUtf8Bytes(own, JobJson.Default.ComingSchedule);
+            await new CoordValue(client, path).SetAsync(note, cancellationToken: stop).ConfigureAwait(false);
+        }
+        else if (isNoted)
+        {
+            await client.TryDeleteAsync(path, cancellationToken: stop).ConfigureAwait(false);
+        }
+
+        return own.Since;
+
+        static ComingSchedule? Parse(ZnodeData? node)
+        {
+            try
+            {
+                return node is null ? null : JsonSerializer.Deserialize(node.Data.Span, JobJson.Default.ComingSchedule);
+            }
+            catch (JsonException)
+            {
+                return null;
+            }
+        }
+    }
+
+    private async Task LeadAsync(WorkAttempt attempt, CoordClient client, HeldZnode leadership, CancellationToken lost)
+    {
+        attempt.Granted();
         (ZnodeData? stored, Task changed) = (null, Task.CompletedTask);
         bool hasRun = false;
-        while (leadership.IsHeld)
+
+        // A run hears of the host's stop a moment before the term does.
+        while (leadership.IsHeld && !_job.Host.Stopping.IsCancellationRequested && _job.Host.Gate.IsOpen)
         {
             if (changed.IsCompleted)
             {
-                (stored, changed) = await WatchAsync(client, job.Path, lost).ConfigureAwait(false);
+                (stored, changed) = await WatchAsync(client, _job.Path, lost).ConfigureAwait(false);
             }
 
             // The election's znode is a child of the job's, so that exists while this host leads.
-            Stat read = stored?.Stat ?? throw CoordException.For(CoordErrorCode.NoNode, job.Path);
-            DateTimeOffset now = _clock.GetUtcNow();
-            JobState? old = JobState.Parse(stored, job.Path);
-            JobState state = schedule.Adopt(old, now);
+            Stat read = stored?.Stat ?? throw CoordException.For(CoordErrorCode.NoNode, _job.Path);
+            DateTimeOffset now = _job.Now;
+            JobState? old = JobState.Parse(stored, _job.Path);
+            JobState state = _schedule.Adopt(old, now, _since);
             DateTimeOffset? due = state.DueAt(now);
 
             // A job that is always due moves too, but only after a run, so that no host just delays it.
-            if ((hasRun || !(due <= now)) && old is not null
+            if ((hasRun || !(due <= now)) && old is not null && attempt.IsHandingOver
                 && await IsChosenWaitingAsync(client, old, now, lost).ConfigureAwait(false))
             {
                 return;
@@ -97,15 +153,14 @@ internal sealed class JobRunner(HostedJob job, JobSchedule schedule)
 
             if (old?.Last is { Outcome: JobOutcomes.Running } cut && (due <= now || cut != state.Last))
             {
-                JobLog.Interrupted(
-                    job.Log, LogLevel.Warning, job.Name, cut.ScheduledFor, cut.Runner, state.Last!.IsOpen);
+                _job.LogInterrupted(cut, state, key: null);
             }
 
             hasRun = due <= now;
             if (hasRun)
             {
-                if (await ClaimAndRunAsync((HeldZnode)leadership, state, read, lost).ConfigureAwait(false)
-                    && await client.ExistsAsync(job.RunnersPath, lost).ConfigureAwait(false) is { NumChildren: > 1 })
+                if (await ClaimAndRunAsync(leadership, state, read, lost).ConfigureAwait(false)
+                    && await client.ExistsAsync(_job.RunnersPath, lost).ConfigureAwait(false) is { NumChildren: > 1 })
                 {
                     // The job has thrown. The cause may be on this host, so the others get the next try.
                     return;
@@ -116,15 +171,17 @@ internal sealed class JobRunner(HostedJob job, JobSchedule schedule)
             else if (state != old)
             {
                 await JobRun.TryCommitAsync(
-                    JobRun.Write(leadership.CreateGuardedTransaction(), job.Path, state, read), job.Path, lost)
+                    JobRun.Write(leadership.CreateGuardedTransaction(), _job.Path, state, read), _job.Path, lost)
                     .ConfigureAwait(false);
                 changed = Task.CompletedTask;
             }
             else
             {
-                job.ClearFault();
-                WarnIfAhead(state, now);
-                await SleepAsync(due, changed, _clock, lost).ConfigureAwait(false);
+                _job.ClearFault();
+                _job.WarnIfAhead(state, key: null);
+                await changed.WaitAsync(WorkLoop.SleepFor(due - _job.Now), _job.Clock, lost)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                lost.ThrowIfCancellationRequested();
             }
         }
     }
@@ -135,44 +192,32 @@ internal sealed class JobRunner(HostedJob job, JobSchedule schedule)
         CoordClient client, JobState state, DateTimeOffset now, CancellationToken lost)
     {
         Plan plan = _plan;
-        if (plan.Hosts is not [var chosen, ..] || chosen == job.Host.Id || now - plan.Since < client.SessionTimeout
-            || state.Last is { IsOpen: true } || state.HasErrorOn(chosen))
+        if (plan.Hosts is not [var chosen, ..] || chosen == _job.Host.Work.Id
+            || now - plan.Since < client.SessionTimeout || state.Last is { IsOpen: true } || state.HasErrorOn(chosen))
         {
             return false;
         }
 
         IReadOnlyList<LockContender> hosts =
-            await new CoordLock(client, job.RunnersPath).GetContendersAsync(lost).ConfigureAwait(false);
+            await new CoordLock(client, _job.RunnersPath).GetContendersAsync(lost).ConfigureAwait(false);
         return hosts.Any(host => host.Identifier.EndsWith(chosen, StringComparison.Ordinal));
-    }
-
-    // Going back by itself would run finished occurrences again, if it is this clock that is wrong.
-    private void WarnIfAhead(JobState state, DateTimeOffset now)
-    {
-        DateTimeOffset stored = state.Last is { Outcome: JobOutcomes.Retrying, EndedAt: { } ended }
-            ? ended
-            : state.After;
-        if (stored - now > ClockSkew && (_warnedAt is not { } last || _clock.GetElapsedTime(last) >= WarningInterval))
-        {
-            _warnedAt = _clock.GetTimestamp();
-            JobLog.Ahead(job.Log, job.Name, state.Next, stored, now, job.Path);
-        }
     }
 
     // Returns whether the job threw.
     private async Task<bool> ClaimAndRunAsync(HeldZnode leadership, JobState state, Stat read, CancellationToken lost)
     {
         // A claim that was sent cannot be called back, so the stop waits for its answer.
-        lost.ThrowIfCancellationRequested();
-        JobState claim = schedule.Claim(state, read.Mzxid, Runner, job.Host.Id, _clock.GetUtcNow());
+        using IDisposable turn = await _job.Host.AdmitAsync(_schedule.IsLastTry(state), lost).ConfigureAwait(false);
+        JobState claim = _schedule.Claim(state, read.Mzxid, ThisProcess.Name, _job.Host.Work.Id, _job.Now);
         CoordTransaction claiming =
-            JobRun.Write(leadership.CreateGuardedTransaction(), job.Path, claim, read).Set(job.RunnersPath, default);
+            JobRun.Write(leadership.CreateGuardedTransaction(), _job.Path, claim, read).Set(_job.RunnersPath, default);
 
         // An operator may be faster. Or this process is paused after its claim, and another has the job by then.
-        return await JobRun.TryCommitAsync(claiming, job.Path, CancellationToken.None).ConfigureAwait(false)
+        return await JobRun.TryCommitAsync(claiming, _job.Path, CancellationToken.None).ConfigureAwait(false)
                 is [_, SetResult written, SetResult guard]
             && leadership.IsHeld
-            && await new Run(job, leadership, claim, written, guard.Stat.Version).RunAsync(state).ConfigureAwait(false);
+            && await new Run(_job, leadership, claim, written, guard.Stat.Version).RunAsync(state)
+                .ConfigureAwait(false);
     }
 
     /// <summary>The job's hosts, the chosen one first, and since when they are so.</summary>

@@ -9,11 +9,11 @@ internal sealed class JobSchedule
     // Lists that name every second and minute are shorter.
     private const int MaxLength = 500;
 
-    private readonly CronExpression _cron;
+    // Null if there is no schedule.
+    private readonly CronExpression? _cron;
     private readonly TimeZoneInfo _zone;
 
-    /// <exception cref="FormatException">The expression or the time zone is not valid.</exception>
-    public JobSchedule(string cron, string? timeZone, CoordJobOptions options)
+    private JobSchedule(string cron, string? timeZone, CoordJobOptions options, bool isStored)
     {
         string[] fields = cron.Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
         (Text, Options) = (string.Join(' ', fields), options);
@@ -28,6 +28,16 @@ internal sealed class JobSchedule
                 $"This machine does not know the time zone '{timeZone}'. Use a name such as Europe/Berlin. "
                 + "In a container, install tzdata. On Windows such a name needs ICU, so turn InvariantGlobalization "
                 + "off, or use a name such as W. Europe Standard Time");
+        }
+
+        if (isStored && fields is [])
+        {
+            return;
+        }
+
+        if (!isStored && MisreadingOf(Text) is { } misreading)
+        {
+            throw new FormatException(misreading);
         }
 
         try
@@ -56,42 +66,105 @@ internal sealed class JobSchedule
         Require(_cron.GetNextOccurrence(DateTimeOffset.UnixEpoch, _zone) is not null, $"'{cron}' never occurs");
     }
 
-    /// <summary>The cron expression.</summary>
+    /// <summary>The cron expression; empty if there is no schedule.</summary>
     public string Text { get; }
 
     public string TimeZone => _zone.Id;
 
     public CoordJobOptions Options { get; }
 
-    /// <summary>The occurrence to run next, which may be overdue; null if there will be none.</summary>
-    /// <param name="after">Everything up to here is done, or was left out.</param>
-    /// <param name="now">The time.</param>
-    public DateTimeOffset? Next(DateTimeOffset after, DateTimeOffset now)
+    /// <summary>Why a schedule does not mean what its author most likely meant; null if it does.</summary>
+    public static string? MisreadingOf(string text)
     {
-        DateTimeOffset? first = _cron.GetNextOccurrence(after, _zone);
-        if (first is not { } oldest || oldest > now || Options.Missed == MissedOccurrences.All)
-        {
-            return first;
-        }
-
-        DateTimeOffset newest = Newest(oldest, now);
-        return Options.Missed == MissedOccurrences.Once || now - newest <= Options.MaxLateness
-            ? newest
-            : _cron.GetNextOccurrence(now, _zone);
+        // AWS has the year last and no seconds, so its question mark stands where we have the hour or the month.
+        string[] fields = text.Split(' ');
+        return fields is [_, _, "?", _, _, _] or [_, _, _, _, "?", _]
+            ? $"'{text}' is in AWS' form, with the year last. Here six fields begin with the seconds. Write "
+                + $"'{string.Join(' ', fields[..5]).Replace('?', '*')}'"
+                + (fields[4].Any(char.IsAsciiDigit) ? ", but with the names of the days: AWS' Monday is 2" : "")
+            : null;
     }
 
-    /// <summary>The wait after a number of failed runs of one occurrence.</summary>
-    public TimeSpan DelayAfter(int failures) => TimeSpan.FromTicks((long)Math.Min(
-        Options.RetryDelay.Ticks * Math.Pow(2, failures - 1),
-        Math.Max(Options.RetryDelay.Ticks, TimeSpan.TicksPerDay)));
+    /// <summary>A schedule that a user gives.</summary>
+    /// <exception cref="FormatException">The expression or the time zone is not valid.</exception>
+    public static JobSchedule Checked(string cron, string? timeZone, CoordJobOptions options) =>
+        new(cron, timeZone, options, isStored: false);
+
+    /// <summary>A schedule from a state. It may be empty, or in a form that only an earlier release accepted.</summary>
+    /// <exception cref="FormatException">This host cannot read the expression or the time zone.</exception>
+    public static JobSchedule Stored(string cron, string? timeZone, CoordJobOptions options) =>
+        new(cron, timeZone, options, isStored: true);
+
+    /// <summary>Whether a text looks like a schedule.</summary>
+    public static bool IsCron(string text) =>
+        text.StartsWith('@') || (text.Contains('*', StringComparison.Ordinal) && text.Split(' ').Length >= 5);
+
+    /// <summary>The occurrence to run next, which may be overdue; null if there will be none.</summary>
+    public DateTimeOffset? Next(JobState state, DateTimeOffset now)
+    {
+        DateTimeOffset?[] found =
+        [
+            NextAfter(JobState.Later(state.After, state.Since), now),
+            .. (state.Former ?? []).Select(former => DueUnder(former, state.After, now)),
+        ];
+        return Options.Missed == MissedOccurrences.All
+            ? found.Min()
+            : found.Where(time => time <= now).Max() ?? found.Min();
+    }
+
+    /// <summary>Whether a former schedule has an occurrence that was not claimed or left out.</summary>
+    /// <param name="former">The schedule.</param>
+    /// <param name="after">Everything up to here is done, or was left out.</param>
+    /// <returns>Null if this host cannot read the schedule.</returns>
+    public bool? HasDue(FormerSchedule former, DateTimeOffset after) => TryRead(former) is { } schedule
+        ? schedule.FirstAfter(JobState.Later(after, former.Since)) <= former.Until
+        : null;
+
+    private DateTimeOffset? FirstAfter(DateTimeOffset after) => _cron?.GetNextOccurrence(after, _zone);
+
+    private DateTimeOffset? NextAfter(DateTimeOffset after, DateTimeOffset now)
+    {
+        DateTimeOffset? first = FirstAfter(after);
+        return first <= now ? DueAmong(first.Value, now, now) ?? FirstAfter(now) : first;
+    }
+
+    private DateTimeOffset? DueUnder(FormerSchedule former, DateTimeOffset after, DateTimeOffset now) =>
+        TryRead(former) is { } schedule && schedule.FirstAfter(JobState.Later(after, former.Since)) is { } first
+            && first <= former.Until
+                ? schedule.DueAmong(first, former.Until, now)
+                : null;
+
+    // Which of the occurrences from the oldest up to a time runs next; null if all are left out.
+    private DateTimeOffset? DueAmong(DateTimeOffset oldest, DateTimeOffset until, DateTimeOffset now)
+    {
+        if (Options.Missed == MissedOccurrences.All)
+        {
+            return oldest;
+        }
+
+        DateTimeOffset newest = Newest(oldest, until);
+        return Options.Missed == MissedOccurrences.Once || now - newest <= Options.MaxLateness ? newest : null;
+    }
+
+    private JobSchedule? TryRead(FormerSchedule former)
+    {
+        try
+        {
+            return Stored(former.Schedule, former.TimeZone, Options);
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
 
     // Looks ever further back, because a long outage of a frequent job has millions of occurrences.
-    private DateTimeOffset Newest(DateTimeOffset oldest, DateTimeOffset now)
+    private DateTimeOffset Newest(DateTimeOffset oldest, DateTimeOffset until)
     {
         for (TimeSpan back = TimeSpan.FromSeconds(1); ; back *= 2)
         {
-            DateTimeOffset from = back < now - oldest ? now - back : oldest;
-            if (_cron.GetOccurrences(from, now, _zone, fromInclusive: true, toInclusive: true).ToList()
+            DateTimeOffset from = back < until - oldest ? until - back : oldest;
+            if (_cron!.GetOccurrences(from, until, _zone, fromInclusive: true, toInclusive: true).ToList()
                 is [.., var newest])
             {
                 return newest;

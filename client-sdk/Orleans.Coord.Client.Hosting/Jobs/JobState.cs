@@ -7,7 +7,7 @@ namespace Orleans.Coord.Client.Hosting;
 /// The data of a job's or a key's znode, as JSON. Runners and operators all change it by compare-and-set, so no run is
 /// claimed after a pause was written.
 /// </summary>
-/// <param name="Schedule">The cron expression.</param>
+/// <param name="Schedule">The cron expression; empty if the job runs only on request.</param>
 /// <param name="TimeZone">Its time zone.</param>
 /// <param name="After">Every occurrence up to this time was claimed, or left out.</param>
 /// <param name="Next">When the next run is due; null while one is under way, or if there will be none.</param>
@@ -27,6 +27,9 @@ internal sealed record JobState(
     /// <summary>The name of a job's child that has a lock for each key that is running.</summary>
     public const string Runs = "runs";
 
+    /// <summary>The name of a job's child that says since when some host has had a new schedule.</summary>
+    public const string Coming = "schedule";
+
     /// <summary>The name, among the jobs, of the list of their hosts.</summary>
     public const string Hosts = "#hosts";
 
@@ -34,7 +37,7 @@ internal sealed record JobState(
 
     /// <summary>
     /// The size of a key's state. It is padded to that from the start, and its history is cut to fit. So a key that
-    /// found room in the tree needs no more later, and the most keys of a job fit into 16 MiB.
+    /// found room in the tree needs no more later.
     /// </summary>
     public const int KeyBytes = 1000;
 
@@ -51,10 +54,19 @@ internal sealed record JobState(
     /// <summary>Who has paused the job; null if it is not paused.</summary>
     public JobOrder? Paused { get; init; }
 
-    /// <summary>Who has asked for a run that has not begun yet.</summary>
+    /// <summary>The operator who has asked for a run that has not begun yet.</summary>
     public JobOrder? Requested { get; init; }
 
-    /// <summary>How many runs were asked for by hand.</summary>
+    /// <summary>The first of the requests from code that no first attempt has followed yet.</summary>
+    public JobOrder? Asked { get; init; }
+
+    /// <summary>Earlier schedules whose due occurrences have not run yet, the oldest first.</summary>
+    public IReadOnlyList<FormerSchedule>? Former { get; init; }
+
+    /// <summary>From when the schedule counts, while <see cref="Former"/> keeps <see cref="After"/> back.</summary>
+    public DateTimeOffset? Since { get; init; }
+
+    /// <summary>How many runs were asked for.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Requests { get; init; }
 
@@ -72,6 +84,22 @@ internal sealed record JobState(
     /// <summary>Whether the newest occurrence that has ended did not succeed.</summary>
     [JsonIgnore]
     public bool HasFailed => Last is { } last && (last.IsOpen ? FailedBefore : last.HasFailed);
+
+    /// <summary>
+    /// When the schedule, a retry or a request from code wants the next run, as if it were not paused.
+    /// </summary>
+    [JsonIgnore]
+    public DateTimeOffset? NextOrAsked =>
+        Asked is { } asked && Last is not { IsOpen: true } && Later(asked.At, Last?.EndedAt) is var due && !(Next < due)
+            ? due
+            : Next;
+
+    /// <summary>The latest time that it takes for past. Only a wrong clock puts that into the future.</summary>
+    [JsonIgnore]
+    public DateTimeOffset Reached =>
+        Later(Later(After, Since), Last is { Outcome: JobOutcomes.Retrying } run ? run.EndedAt : null);
+
+    public static DateTimeOffset Later(DateTimeOffset one, DateTimeOffset? other) => other > one ? other.Value : one;
 
     public static string KeysOf(string job) => $"{Parent}/{job}/{Keys}";
 
@@ -98,6 +126,7 @@ internal sealed record JobState(
             JobState? state = stored?.Steered ?? stored;
             return state is { Schedule: not null, TimeZone: not null } && state.After != default
                 && (state.Earlier ?? []).All(IsWhole) && (state.Last is null || IsWhole(state.Last))
+                && (state.Former ?? []).All(static former => former is { Schedule: not null })
                     ? state with { IsOfKey = IsKeyPath(path) }
                     : throw new JsonException("A field is missing");
         }
@@ -157,9 +186,23 @@ internal sealed record JobState(
             Requested = order,
             Requests = Requests + 1,
         },
+        JobAction.Request when Asked is null => this with { Asked = order, Requests = Requests + 1 },
         JobAction.Withdraw when Requested is not null => this with { Requested = null },
+        JobAction.Withdraw when Asked is not null => this with { Asked = null },
+        // A host finds it due, and computes the true time of the next run.
+        JobAction.Rewind when IsAhead(order.At) => this with
+        {
+            After = After < order.At ? After : order.At,
+            Next = Last is { IsUnderWay: true } ? null : order.At,
+            Last = Last is { IsOpen: true, EndedAt: not null } ? Last with { EndedAt = order.At } : Last,
+            Former = null,
+            Since = null,
+        },
         _ => null,
     };
+
+    /// <summary>Whether a clock that was ahead has written it, so that it would wait for that time.</summary>
+    public bool IsAhead(DateTimeOffset now) => Reached - now > JobClock.Tolerance;
 
     /// <summary>Whether somebody else has given an order of the same kind since the operator looked.</summary>
     public bool IsOutdated(JobAction action, string? seen) => seen is not null && action switch
@@ -172,7 +215,8 @@ internal sealed record JobState(
     /// <summary>The state when a run has begun.</summary>
     public JobState Begin(JobRecord run)
     {
-        IReadOnlyList<JobRecord>? earlier = Last is null ? null : [Last, .. Earlier ?? []];
+        IReadOnlyList<JobRecord>? earlier =
+            Last is null ? null : [Last with { RetriesUntil = null }, .. Earlier ?? []];
         return this with
         {
             Next = null,
@@ -211,7 +255,19 @@ internal enum JobAction
     Resume,
     Run,
     Withdraw,
+
+    /// <summary>A request from code.</summary>
+    Request,
+
+    /// <summary>Takes a record from the future back to the present.</summary>
+    Rewind,
 }
+
+/// <summary>A schedule that a job or key had after <paramref name="Since"/>, up to <paramref name="Until"/>.</summary>
+internal sealed record FormerSchedule(string Schedule, string TimeZone, DateTimeOffset? Since, DateTimeOffset Until);
+
+/// <summary>A schedule that a job's state does not have yet, and since when some host has had it.</summary>
+internal sealed record ComingSchedule(string Schedule, string TimeZone, DateTimeOffset Since);
 
 /// <summary>Who has paused a job or asked for a run, and when.</summary>
 internal sealed record JobOrder(string By, DateTimeOffset At);
@@ -220,7 +276,7 @@ internal sealed record JobOrder(string By, DateTimeOffset At);
 /// <param name="ScheduledFor">The occurrence.</param>
 /// <param name="Attempt">How many runs of it have begun.</param>
 /// <param name="Failures">How many of them have ended with an exception, a crash or a lost session.</param>
-/// <param name="Runner">The machine and process.</param>
+/// <param name="Runner">The name of the process.</param>
 /// <param name="StartedAt">When it began.</param>
 /// <param name="Outcome">One of <see cref="JobOutcomes"/>.</param>
 /// <param name="EndedAt">When it ended, or was found interrupted; null if neither has happened.</param>
@@ -238,7 +294,18 @@ internal sealed record JobRecord(
     /// </summary>
     public long? Request { get; init; }
 
-    /// <summary>The <see cref="JobHost.Id"/> of its host.</summary>
+    /// <summary>Whether code asked for it. Its retries then obey a pause, unlike those of a run by hand.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsAsked { get; init; }
+
+    /// <summary>How many of the failures were crashes or lost sessions.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Crashes { get; init; }
+
+    /// <summary>Until when an exception is followed by a further retry, with the default options.</summary>
+    public DateTimeOffset? RetriesUntil { get; init; }
+
+    /// <summary>The <see cref="WorkHost.Id"/> of its host.</summary>
     public string? Host { get; init; }
 
     /// <summary>When its time is over; null if it has no limit, or has ended.</summary>
@@ -261,7 +328,9 @@ internal sealed record JobRecord(
     public bool HasErrorOn(string host) => Error is not null && Host == host;
 
     /// <summary>Whether this is that claim, without an end. An operator's older tool drops newer fields.</summary>
-    public bool IsStill(JobRecord claim) => this with { Host = claim.Host, Request = claim.Request } == claim;
+    public bool IsStill(JobRecord claim) => IsUnderWay && Runner == claim.Runner
+        && (ScheduledFor, Attempt, StartedAt) == (claim.ScheduledFor, claim.Attempt, claim.StartedAt)
+        && (Request is null || Request == claim.Request);
 }
 
 /// <summary>The stored values of <see cref="JobRecord.Outcome"/>.</summary>
@@ -289,4 +358,5 @@ internal static class JobOutcomes
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(JobState))]
+[JsonSerializable(typeof(ComingSchedule))]
 internal sealed partial class JobJson : JsonSerializerContext;

@@ -56,7 +56,7 @@ internal static class JobTelemetry
         }
     }
 
-    /// <summary>Reports a job from the application's start until its stop.</summary>
+    /// <summary>Reports a job for as long as this host takes work.</summary>
     public static async Task ReportAsync(HostedJob job, CancellationToken stopping)
     {
         Jobs[job] = null;
@@ -89,8 +89,9 @@ internal static class JobTelemetry
                 // The job's time passes without a write too.
                 List<CoordJobStatus>? all = job.Runner is KeyedJobRunner keyed ? keyed.Statuses()
                     : last is null ? null
-                    : [new(job.Name, last.State, last.Hosts, job.Clock.GetUtcNow())];
-                bool cannotRun = countsFaults && job.FaultBeside(last) is not null;
+                    : [new(job.Name, last.State, last.Hosts, job.Now)];
+                bool cannotRun =
+                    countsFaults && (job.FaultBeside(last) is not null || job.Host.Clock.Problem is not null);
                 if (all is not null || cannotRun)
                 {
                     int count = Math.Max(all?.Count(holds) ?? 0, cannotRun ? 1 : 0);
@@ -110,7 +111,7 @@ internal static class JobTelemetry
                 await JobRunner.WatchAsync(client, job.Path, stopping).ConfigureAwait(false);
             int hosts = (await client.ExistsAsync(job.RunnersPath, stopping).ConfigureAwait(false))?.NumChildren ?? 0;
             Jobs[job] = JobState.Parse(node, job.Path) is { } state
-                ? new(job.Name, state, hosts, job.Clock.GetUtcNow())
+                ? new(job.Name, state, hosts, job.Now)
                 : null;
 
             // Only no hosts at all make a difference, and this host is about to be one.
@@ -119,7 +120,7 @@ internal static class JobTelemetry
         catch (Exception e) when (e is CoordException or FormatException or ObjectDisposedException)
         {
             // The runner has the same session, and logs the cause.
-            Jobs[job] = HostedJob.RefusalIn(e) is null ? Jobs[job] : null;
+            Jobs[job] = ErrorText.RefusalIn(e) is null ? Jobs[job] : null;
             return Task.CompletedTask;
         }
     }

@@ -25,7 +25,7 @@ internal sealed class JobsHealthCheck(IReadOnlyList<HostedJob> jobs) : IHealthCh
             return new(failed, "The jobs cannot be read, because no server answers.");
         }
 
-        string[] problems = [.. found.OfType<string>()];
+        string[] problems = [.. found.OfType<string>().Distinct()];
         return problems.Length == 0
             ? HealthCheckResult.Healthy("No job has failed or is overdue.")
             : new(failed, string.Join(' ', problems));
@@ -33,6 +33,20 @@ internal sealed class JobsHealthCheck(IReadOnlyList<HostedJob> jobs) : IHealthCh
 
     private static async Task<string?> ProblemOfAsync(HostedJob job, CancellationToken cancellationToken)
     {
+        // By a wrong clock, the statuses would be wrong too.
+        if (job.Host.Clock.Problem is { } clock)
+        {
+            return clock;
+        }
+
+        if (!job.Host.Work.Gate.IsOpen)
+        {
+            return await WorkPlanner.HasHostAsync(job.Source, JobState.HostsPath, job.Name, cancellationToken)
+                .ConfigureAwait(false)
+                ? null
+                : $"The job {job.Name} does not run: this host is on standby, and no other has it.";
+        }
+
         CoordJobStatus? status;
         try
         {
@@ -45,7 +59,7 @@ internal sealed class JobsHealthCheck(IReadOnlyList<HostedJob> jobs) : IHealthCh
         }
 
         string? problem = job.Runner is KeyedJobRunner keyed
-            ? CoordJobStatus.ProblemOf(keyed.Statuses())
+            ? CoordJobStatus.ProblemOf(keyed.Statuses()) ?? keyed.Blockage()
             : status?.Problem;
         return job.FaultBeside(status) is { } fault ? $"{problem} {CannotRun(fault)}".TrimStart() : problem;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using Microsoft.Extensions.Logging;
 
 namespace Orleans.Coord.Client.Hosting;
 
@@ -16,32 +15,32 @@ internal sealed class KeyedJobRun(HostedJob job, string key, HeldZnode hold, Job
 
     public override string Key => key;
 
+    /// <summary>The key's lock.</summary>
+    public static string LockOf(HostedJob job, string key) => $"{job.Path}/{JobState.Runs}/{WorkKeys.NameOf(key)}";
+
     /// <summary>Claims the key's run if one is due, or else brings its state up to date.</summary>
     /// <param name="job">The job.</param>
+    /// <param name="schedule">The key's schedule.</param>
     /// <param name="client">The session.</param>
     /// <param name="key">The key.</param>
-    /// <param name="stored">The key's state, and its znode's stat.</param>
+    /// <param name="stored">The key's state, and its znode's stat. No run of it may have its lock.</param>
     /// <param name="seenAt">Since when this host knows that state.</param>
     /// <returns>The run and the state before it; no run if there is none to do, or another host has it.</returns>
     public static async Task<(KeyedJobRun? Run, JobState Before)> TryClaimAsync(
-        HostedJob job, CoordClient client, string key, (JobState State, Stat Stat) stored, DateTimeOffset seenAt)
+        HostedJob job, JobSchedule schedule, CoordClient client, string key, (JobState State, Stat Stat) stored,
+        DateTimeOffset seenAt)
     {
         (JobState old, Stat read) = stored;
         string path = JobState.PathOf(job.Path, key);
-        string lockPath = $"{job.Path}/{JobState.Runs}/{WorkKeys.NameOf(key)}";
-        if (old.Last is { IsUnderWay: true } && await IsLockedAsync(job, client, lockPath).ConfigureAwait(false))
-        {
-            return (null, old);
-        }
+        string lockPath = LockOf(job, key);
 
         // The time that a key has waited for a place does not make it late.
-        DateTimeOffset now = job.Clock.GetUtcNow();
-        DateTimeOffset foundDue = old.Next > seenAt ? old.Next.Value : seenAt;
-        JobSchedule schedule = job.ScheduleOf(old);
+        DateTimeOffset now = job.Now;
+        DateTimeOffset foundDue = JobState.Later(seenAt, old.Next);
         bool skips = job.Options.Missed == MissedOccurrences.Skip;
         JobState state = schedule.Adopt(old, skips && foundDue < now ? foundDue : now);
         JobState? claim = state.DueAt(now) <= now
-            ? schedule.Claim(state, read.Mzxid, JobRunner.Runner, job.Host.Id, now)
+            ? schedule.Claim(state, read.Mzxid, ThisProcess.Name, job.Host.Work.Id, now)
             : null;
         CoordTransaction writing = Write(client.CreateTransaction(), path, claim ?? state, read);
         if (claim is not null)
@@ -69,9 +68,7 @@ internal sealed class KeyedJobRun(HostedJob job, string key, HeldZnode hold, Job
 
         if (results is not null && old.Last is { Outcome: JobOutcomes.Running } cut)
         {
-            LogLevel level = job.LevelOf(nameof(JobLog.Interrupted), null, LogLevel.Warning);
-            string title = CoordJobStatus.TitleOf(job.Name, key);
-            JobLog.Interrupted(job.Log, level, title, cut.ScheduledFor, cut.Runner, state.Last!.IsOpen);
+            job.LogInterrupted(cut, state, key);
         }
 
         if (results is not [SetResult written, CreateResult])
@@ -140,9 +137,11 @@ internal sealed class KeyedJobRun(HostedJob job, string key, HeldZnode hold, Job
         }
     }
 
-    // This host looks only at keys that it does not run. So a lock of its own is from a claim whose answer was lost,
-    // and nobody else would ever delete it.
-    private static async Task<bool> IsLockedAsync(HostedJob job, CoordClient client, string lockPath)
+    /// <summary>
+    /// Whether a key's lock exists. This host looks only at keys that it does not run. So a lock of its own is from a
+    /// claim whose answer was lost, and nobody else would ever delete it.
+    /// </summary>
+    public static async Task<bool> IsLockedAsync(HostedJob job, CoordClient client, string lockPath)
     {
         ZnodeData? node = await client.TryGetAsync(lockPath).ConfigureAwait(false);
         if (node?.Stat.EphemeralOwner == client.SessionId && node.GetText() == job.Host.Candidate)

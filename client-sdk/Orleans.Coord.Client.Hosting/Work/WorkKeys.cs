@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using System.Text;
+using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Client.Hosting;
 
@@ -13,7 +14,7 @@ internal static class WorkKeys
     public const int MaxKeyBytes = 1000;
 
     // Each add counts the keys before it writes. So this is also how far a session's adds can pass the limit.
-    private const int ConcurrentAdds = 32;
+    private const int ConcurrentAdds = 64;
 
     private static readonly UTF8Encoding Strict = new(encoderShouldEmitUTF8Identifier: false, true);
     private static readonly ConditionalWeakTable<object, SemaphoreSlim> Gates = new();
@@ -49,6 +50,11 @@ internal static class WorkKeys
     public static IEnumerable<string> KeysOf(ZnodeChildren? children) =>
         (children?.Names ?? []).Select(KeyOf).OfType<string>();
 
+    /// <summary>Names some keys in a message: the first few, and long ones by their beginning.</summary>
+    public static string Listed(IReadOnlyList<string> keys, int most) =>
+        string.Join(", ", keys.Take(most).Select(static key => key.Length > 60 ? key[..60] + "…" : key))
+        + (keys.Count > most ? $" and {keys.Count - most} more" : "");
+
     /// <summary>Reads all keys, sorted.</summary>
     public static async Task<IReadOnlyList<string>> ListAsync(
         CoordClient client, string folder, CancellationToken cancellationToken) =>
@@ -61,24 +67,28 @@ internal static class WorkKeys
     /// <param name="client">The session.</param>
     /// <param name="folder">The parent of the keys. It may be missing.</param>
     /// <param name="key">The key.</param>
-    /// <param name="create">Creates the znode at the given path. It returns false if that exists.</param>
+    /// <param name="create">Creates the znode with the given client and path. It returns false if that exists.</param>
     /// <param name="cancellationToken">Stops waiting.</param>
-    /// <exception cref="CoordException">The class has <see cref="MaxKeys"/> keys.</exception>
+    /// <exception cref="CoordException">The class has <see cref="MaxKeys"/> keys, or the tree has no room.</exception>
     public static async Task<bool> AddAsync(
-        CoordClient client, string folder, string key, Func<string, Task<bool>> create,
+        CoordClient client, string folder, string key, Func<CoordClient, string, Task<bool>> create,
         CancellationToken cancellationToken)
     {
         string path = $"{folder}/{NameOf(key)}";
         SemaphoreSlim gate = Gates.GetValue(client.Session, static _ => new(ConcurrentAdds));
         using Semaphores.Place place = await gate.EnterAsync(cancellationToken).ConfigureAwait(false);
-        if (await client.TryGetAsync(path, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false)
-            is not null)
+
+        // These reads may be old. That is enough for a new key, whose write finds out the truth.
+        Stat?[] seen = await Task.WhenAll(
+            client.ExistsAsync(path, cancellationToken), client.ExistsAsync(folder, cancellationToken))
+            .ConfigureAwait(false);
+        if ((seen[0] is not null || seen[1]?.NumChildren >= MaxKeys) && await IsThereAsync().ConfigureAwait(false))
         {
             return false;
         }
 
-        Stat? keys = await client.ExistsAsync(folder, cancellationToken).ConfigureAwait(false);
-        if (keys?.NumChildren >= MaxKeys)
+        if (seen[1]?.NumChildren >= MaxKeys
+            && (await client.ExistsAsync(folder, cancellationToken).ConfigureAwait(false))?.NumChildren >= MaxKeys)
         {
             throw new CoordException(
                 CoordErrorCode.QuotaExceeded, folder,
@@ -86,6 +96,20 @@ internal static class WorkKeys
                 + "Remove keys, or let each key do the work of several.");
         }
 
-        return await create(path).ConfigureAwait(false);
+        try
+        {
+            return await create(client.UsingReserve(ReserveLevel.Keys, folder), path).ConfigureAwait(false);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.SystemError)
+        {
+            return await IsThereAsync().ConfigureAwait(false) ? false : throw new CoordException(
+                e.Code, folder,
+                $"The key was not added to {folder}, because the servers have no room for it. Keys leave the last "
+                + "eighth of the tree to locks. Remove keys, or raise Coord:MaxTreeBytes. If the tree is not that "
+                + "full, the servers' logs say why they refuse writes.", e);
+        }
+
+        async Task<bool> IsThereAsync() =>
+            await client.ExistsAsync(path, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false) is not null;
     }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace Orleans.Coord.Client.Hosting;
 
@@ -13,6 +14,13 @@ internal static class WorkOwner
     /// but Orleans' test cluster gives each silo another.
     /// </summary>
     public static string Program => AppDomain.CurrentDomain.FriendlyName;
+
+    /// <summary>The id to compare with the recorded one; null if the record is left alone.</summary>
+    /// <param name="services">The application's services.</param>
+    /// <param name="clientKey">The key of the work's client.</param>
+    /// <param name="named">The option <c>Application</c>.</param>
+    public static string? Of(IServiceProvider services, string? clientKey, string? named) =>
+        named ?? (clientKey is null && services.GetService<OwnTree>() is not null ? null : Program);
 
     /// <summary>Gives the work to the application, unless another has it. Returns the id of its owner.</summary>
     public static async Task<string> ClaimAsync(

@@ -52,6 +52,12 @@ internal sealed partial class WorkPlanner(
     public static IEnumerable<string> NamesOf(GroupMember host) => Encoding.UTF8.GetString(host.Data.Span)
         .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(Uri.UnescapeDataString);
 
+    /// <summary>Whether some host in a list has a kind of work.</summary>
+    public static async Task<bool> HasHostAsync(
+        CoordDataSource source, string hostsPath, string kind, CancellationToken cancellationToken) =>
+        (await new CoordGroup(source, hostsPath).GetMembersAsync(cancellationToken).ConfigureAwait(false))
+            .Any(member => NamesOf(member).Contains(kind));
+
     /// <summary>Plans until it is stopped, with one session after the other. Then this host has left.</summary>
     public async Task RunAsync(CancellationToken stop)
     {

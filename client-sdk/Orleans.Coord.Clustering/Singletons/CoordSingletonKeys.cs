@@ -6,25 +6,26 @@ namespace Orleans.Coord.Clustering;
 /// <summary>
 /// Adds, lists and removes the keys of the classes that silos have added with <c>AddCoordSingletonByKey</c>. Each key
 /// is a singleton, with its own lock, fencing token and state. A key is any text of up to 1,000 bytes in UTF-8. Those
-/// silos can inject this, and others after <c>AddCoordSingletonKeys</c>. Safe for concurrent use.
+/// silos can inject this, and others after <c>AddCoordSingletonKeys</c>. <see cref="CoordSingletons"/> does the same,
+/// and also shows and pauses them. Safe for concurrent use.
 /// </summary>
 public sealed class CoordSingletonKeys
 {
-    private readonly CoordDataSource _source;
-    private readonly SingletonPaths _paths;
+    private readonly CoordSingletons _singletons;
 
     /// <summary>For a program without Orleans. Sends nothing yet.</summary>
     /// <param name="source">Sessions with the silos' tree, and with their login if they have one.</param>
     /// <param name="serviceId">The silos' <c>ServiceId</c>.</param>
     public CoordSingletonKeys(CoordDataSource source, string serviceId)
+        : this(source, serviceId, services: null)
     {
-        ArgumentNullException.ThrowIfNull(source);
-        ArgumentException.ThrowIfNullOrEmpty(serviceId);
-        (_source, _paths) = (source, SingletonPaths.Of(serviceId));
     }
 
-    /// <summary>Finds this silo's singletons; null outside a silo that has some.</summary>
-    internal Func<SingletonKeeper?>? Keeper { get; init; }
+    internal CoordSingletonKeys(CoordDataSource source, string serviceId, IServiceProvider? services)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(serviceId);
+        _singletons = new(source, [SingletonPaths.Of(serviceId)], services);
+    }
 
     /// <summary>Adds a key. Its singleton begins to work on some silo, with the state that was kept for it.</summary>
     /// <param name="grainType">The name in the class's <c>[GrainType]</c>.</param>
@@ -33,13 +34,8 @@ public sealed class CoordSingletonKeys
     /// <returns>False if the key was there already.</returns>
     /// <exception cref="KeyNotFoundException">No silo has had such a class yet.</exception>
     /// <exception cref="CoordException">The class has 10,000 keys, or the tree is full.</exception>
-    public async Task<bool> AddAsync(string grainType, string key, CancellationToken cancellationToken = default)
-    {
-        WorkKeys.NameOf(key);
-        CoordClient client = await ClientOfAsync(grainType, cancellationToken).ConfigureAwait(false);
-        return await new SingletonZnodes(client, _paths, grainType, key)
-            .AddAsync(_source.Options.AclOfStates(), cancellationToken).ConfigureAwait(false);
-    }
+    public Task<bool> AddAsync(string grainType, string key, CancellationToken cancellationToken = default) =>
+        _singletons.AddAsync(grainType, key, cancellationToken);
 
     /// <summary>
     /// Removes a key, and waits until its work has stopped. Its state cannot be written any more. A singleton that
@@ -54,59 +50,14 @@ public sealed class CoordSingletonKeys
     /// <exception cref="KeyNotFoundException">No silo has had such a class yet.</exception>
     /// <exception cref="TimeoutException">The key is removed, but its work still holds the lock. Call this again to
     /// wait longer.</exception>
-    public async Task<bool> RemoveAsync(
-        string grainType, string key, bool keepState, CancellationToken cancellationToken = default)
-    {
-        WorkKeys.NameOf(key);
-        CoordClient client = await ClientOfAsync(grainType, cancellationToken).ConfigureAwait(false);
-        var znodes = new SingletonZnodes(client, _paths, grainType, key);
-        bool wasThere = await znodes.RemoveAsync(keepState, cancellationToken).ConfigureAwait(false);
-
-        // A silo that has crashed keeps its locks for a session's time-out.
-        TimeSpan patience = _source.Options.OperationTimeout + _source.Options.SessionTimeout;
-        using var time = new CancellationTokenSource(patience, _source.Options.TimeProvider);
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken, time.Token);
-        try
-        {
-            await znodes.WaitForEndAsync(either.Token).ConfigureAwait(false);
-        }
-        catch (OperationCanceledException e) when (!cancellationToken.IsCancellationRequested)
-        {
-            throw new TimeoutException(
-                $"The key '{key}' of the singleton '{grainType}' is removed, but after {patience} its work still holds "
-                + "the lock. Make RunAsync obey its token.", e);
-        }
-
-        await znodes.CleanUpAsync(cancellationToken).ConfigureAwait(false);
-        return wasThere;
-    }
+    public Task<bool> RemoveAsync(
+        string grainType, string key, bool keepState, CancellationToken cancellationToken = default) =>
+        _singletons.RemoveAsync(grainType, key, keepState, cancellationToken);
 
     /// <summary>Reads a class's keys, sorted.</summary>
     /// <param name="grainType">The name in the class's <c>[GrainType]</c>.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <exception cref="KeyNotFoundException">No silo has had such a class yet.</exception>
-    public async Task<IReadOnlyList<string>> ListAsync(string grainType, CancellationToken cancellationToken = default)
-    {
-        CoordClient client = await ClientOfAsync(grainType, cancellationToken).ConfigureAwait(false);
-        return await WorkKeys.ListAsync(client, _paths.KeysOf(grainType), cancellationToken).ConfigureAwait(false);
-    }
-
-    // A name with a typing error would otherwise collect keys that never run.
-    private async Task<CoordClient> ClientOfAsync(string grainType, CancellationToken cancellationToken)
-    {
-        ArgumentException.ThrowIfNullOrEmpty(grainType);
-        if (Keeper?.Invoke()?.ClassOf(grainType) is { } own)
-        {
-            // The silo may not have started yet.
-            await own.ClaimAsync().WaitAsync(cancellationToken).ConfigureAwait(false);
-        }
-
-        CoordClient client = await _source.GetAsync(cancellationToken).ConfigureAwait(false);
-        string keys = _paths.KeysOf(grainType);
-        Stat? found = await client.ExistsAsync(keys, cancellationToken).ConfigureAwait(false)
-            ?? await client.ExistsAsync(keys, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false);
-        return found is not null ? client : throw new KeyNotFoundException(
-            $"No silo has had a singleton '{grainType}' with keys, so {keys} does not exist. Check the name in "
-            + "[GrainType] and the ServiceId, and start a silo that calls AddCoordSingletonByKey for the class.");
-    }
+    public Task<IReadOnlyList<string>> ListAsync(string grainType, CancellationToken cancellationToken = default) =>
+        _singletons.ListKeyNamesAsync(grainType, cancellationToken);
 }

@@ -37,9 +37,6 @@ public abstract class SingletonGrain<TState> : SingletonGrain
     internal static void CheckState(Type grain, IServiceProvider services) =>
         new SingletonStateCodec<TState>(grain, services).Encode(new());
 
-    private protected override async Task PrepareAsync(CoordHandle hold, CancellationToken lost)
-    {
-        ReadOnlyMemory<byte> stored = await Term!.ReadStateAsync(hold, lost).ConfigureAwait(true);
+    private protected override void Prepare(ReadOnlyMemory<byte> stored) =>
         State = stored.IsEmpty ? new() : Codec.Decode(stored) ?? new();
-    }
 }

@@ -1,9 +1,9 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 using Orleans.Concurrency;
 using Orleans.Coord.Client;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Recipes;
 using Orleans.Placement;
 using Orleans.Runtime.Placement;
@@ -31,6 +31,7 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
 {
     private TaskCompletionSource<CoordHandle> _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _run = Task.CompletedTask;
+    private GrainKey? _key;
     private int _waiters;
     private bool _isDeactivating;
 
@@ -43,7 +44,7 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
 
     private string Key => this.GetGrainId().Key.ToString() ?? "";
 
-    private SingletonClass Class =>
+    private GrainSingletons Class =>
         ServiceProvider.GetService<SingletonKeeper>()?.ClassOf(this.GetGrainId().Type.ToString()!) is { } kind
         && kind.MayHave(Key)
             ? kind
@@ -66,7 +67,7 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
             _isDeactivating = true;
             if (!_run.IsCompleted)
             {
-                _ = TokenThreads.CancelAsync(Term!.Stop);
+                _ = TokenThreads.CancelAsync(Term!.Attempt.Stop);
             }
 
             try
@@ -75,7 +76,7 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
             }
             finally
             {
-                ServiceProvider.GetService<SingletonKeeper>()?.Deactivated(this.GetGrainId());
+                _key?.Class.Host.SetActive(_key, isActive: false);
             }
         });
 
@@ -86,7 +87,8 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
     /// </summary>
     /// <param name="hold">The lock. Pass its fencing token with every write to another store.</param>
     /// <param name="lost">Cancelled when the lock is lost, before another activation can have it, and when the grain
-    /// moves, its silo stops or its key is removed. Return at once then.</param>
+    /// moves, is paused or its key is removed, and when its silo stops or goes on standby. Return at once then.
+    /// </param>
     protected abstract Task RunAsync(CoordHandle hold, CancellationToken lost);
 
     /// <summary>
@@ -96,6 +98,7 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="OperationCanceledException">The activation ends. Call the grain again.</exception>
     /// <exception cref="KeyNotFoundException">The grain's key was not added, or was removed.</exception>
+    /// <exception cref="InvalidOperationException">The singleton is paused.</exception>
     protected async Task<CoordHandle> WaitForHoldAsync(CancellationToken cancellationToken = default)
     {
         Wake();
@@ -115,8 +118,10 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
         }
     }
 
-    /// <summary>Runs after each grant of the lock, before the work.</summary>
-    private protected virtual Task PrepareAsync(CoordHandle hold, CancellationToken lost) => Task.CompletedTask;
+    /// <summary>Gets the stored state after each grant of the lock, before the work.</summary>
+    private protected virtual void Prepare(ReadOnlyMemory<byte> stored)
+    {
+    }
 
     // Not at activation, because the work must not begin before OnActivateAsync has ended.
     private void Wake()
@@ -124,15 +129,26 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
         if (_run.IsCompleted && !_isDeactivating)
         {
             DelayDeactivation(TimeSpan.FromDays(36_500));
-            SingletonClass kind = Class;
-            Term = new(kind, Key, Migrate) { IsFirst = Term is null };
+            GrainSingletons kind = Class;
+            BeginTerm(kind);
             _run = RunTermsAsync(kind);
-            kind.Keeper.Track(_run);
         }
     }
 
+    private void BeginTerm(GrainSingletons kind)
+    {
+        GrainKey? before = _key;
+        (_key, Term) = kind.BeginTerm(Key, Migrate, isNew: before is null);
+        if (before is not null && before != _key)
+        {
+            kind.Host.SetActive(before, isActive: false);
+        }
+
+        kind.Host.SetActive(_key, isActive: true);
+    }
+
     // A silo wakes the grain for each term, a few grains at a time. Only callers that wait make it ask by itself.
-    private async Task RunTermsAsync(SingletonClass kind)
+    private async Task RunTermsAsync(GrainSingletons kind)
     {
         // The work is no part of the call that woke the grain.
         await Task.Yield();
@@ -141,12 +157,20 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
         while (true)
         {
             SingletonTerm term = Term!;
-            await term.RunAsync((hold, lost) => WorkAsync(kind, hold, lost)).ConfigureAwait(true);
-            bool isStopping = _isDeactivating || kind.Keeper.Stopping.IsCancellationRequested;
-            if (isStopping || term.WasRemoved || !term.WasGranted)
+            bool isLeaving;
+            try
             {
-                // Until this activation is gone, the other silos' calls would come here, where the work cannot run.
-                DeactivateOnIdle();
+                await term.RunAsync((hold, state, lost) => WorkAsync(kind, hold, state, lost)).ConfigureAwait(true);
+                isLeaving = _isDeactivating || kind.Host.IsLeaving;
+                if (isLeaving || term.WasRemoved || term.IsPaused || !term.WasGranted)
+                {
+                    // Until this activation is gone, other silos' calls would come here, where the work cannot run.
+                    DeactivateOnIdle();
+                }
+            }
+            finally
+            {
+                _key!.EndTerm(term);
             }
 
             if (_waiters == 0)
@@ -154,52 +178,35 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
                 return;
             }
 
-            if (isStopping || term is { WasRemoved: true, WasGranted: false })
+            if (RefusalAfter(term, kind, isLeaving) is { } refusal)
             {
-                NextHold().SetException(isStopping
-                    ? Ends()
-                    : new KeyNotFoundException(
-                        $"The singleton '{kind.Name}' has no key '{Key}'. Add it with CoordSingletonKeys.AddAsync."));
+                NextHold().SetException(refusal);
                 return;
             }
 
-            Term = new(kind, Key, Migrate);
+            BeginTerm(kind);
         }
     }
 
-    private async Task WorkAsync(SingletonClass kind, CoordHandle hold, CancellationToken lost)
+    // What the callers that wait get in place of a further term; null if there will be one.
+    private Exception? RefusalAfter(SingletonTerm term, GrainSingletons kind, bool isLeaving) => term switch
     {
-        GrainId id = this.GetGrainId();
-        ILogger log = ServiceProvider.GetRequiredService<ILoggerFactory>().CreateLogger(GetType());
+        { IsPaused: true } => new InvalidOperationException(
+            $"The singleton {kind.TitleOf(Key)} is paused. Resume it with CoordSingletons.ResumeAsync."),
+        _ when isLeaving => Ends(),
+        { WasRemoved: true, WasGranted: false } => new KeyNotFoundException(
+            $"The singleton '{kind.Name}' has no key '{Key}'. Add it with CoordSingletonKeys.AddAsync."),
+        _ => null,
+    };
+
+    private async Task WorkAsync(
+        GrainSingletons kind, CoordHandle hold, ReadOnlyMemory<byte> state, CancellationToken lost)
+    {
         try
         {
-            await PrepareAsync(hold, lost).ConfigureAwait(true);
-            SingletonLog.Works(log, kind.IsKeyed ? LogLevel.Debug : LogLevel.Information, id, hold.FencingToken);
-
-            // After a pause of the process, the token may be late. IsHeld checks the clock.
-            if (!hold.IsHeld || lost.IsCancellationRequested)
-            {
-                throw new OperationCanceledException(lost);
-            }
-
+            Prepare(state);
             _held.SetResult(hold);
             await RunAsync(hold, lost).ConfigureAwait(true);
-        }
-        catch (Exception e) when (!hold.IsHeld)
-        {
-            Exception? error = e is OperationCanceledException ? null : e;
-            LogLevel level = kind.LevelOf("lost", error, LogLevel.Warning);
-            SingletonLog.Lost(log, level, id, error);
-        }
-        catch (OperationCanceledException) when (lost.IsCancellationRequested || Term!.WasRemoved)
-        {
-            // The grain or its silo stops, or the key was removed.
-        }
-        catch (Exception e)
-        {
-            Term!.MoveOn();
-            LogLevel level = kind.LevelOf("failed", e, LogLevel.Error);
-            SingletonLog.Failed(log, level, id, e);
         }
         finally
         {
@@ -208,7 +215,7 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
                 NextHold();
             }
 
-            if (kind.Keeper.Stopping.IsCancellationRequested)
+            if (kind.Host.IsLeaving)
             {
                 // The next silo wakes the grain as soon as the lock is free, and must not find this activation.
                 DeactivateOnIdle();

@@ -51,7 +51,7 @@
           href: recipes/tree-cache.md
         - name: Hosting
           href: recipes/hosting.md
-        - name: Singleton grain
+        - name: Singletons
           href: recipes/singleton.md
         - name: Jobs
           href: recipes/jobs.md

@@ -109,7 +109,7 @@ internal sealed class ApplicationDashboard(string? clientKey, bool isReadOnly) :
         TimeSpan roundTrip = Stopwatch.GetElapsedTime(began);
         return new JsonObject
         {
-            ["process"] = JobRunner.Runner,
+            ["process"] = WorkHost.ProcessName,
             ["session"] = DashboardJson.Hex(client.SessionId),
             ["timeout_ms"] = client.SessionTimeout.TotalMilliseconds,
             ["round_trip_ms"] = roundTrip.TotalMilliseconds,

@@ -16,8 +16,8 @@ internal sealed record JobReport(string Path, CoordJobStatus? Job, string? Error
 
 /// <summary>A job by key.</summary>
 /// <param name="Hosts">How many processes have it.</param>
-/// <param name="IsBusy">Whether some of its keys are running.</param>
-internal sealed record JobKeys(int Hosts, bool IsBusy);
+/// <param name="Line">How its running keys get on.</param>
+internal sealed record JobKeys(int Hosts, JobLine Line);
 
 /// <summary>Reads and steers jobs for <c>coord jobs</c> and the dashboard.</summary>
 internal sealed class JobBoard(TreeAccess tree)
@@ -47,8 +47,16 @@ internal sealed class JobBoard(TreeAccess tree)
     public Task<List<JobReport>> ListAsync(string folder) => ReadChildrenAsync(folder, ReadAsync);
 
     /// <summary>All keys of a job by key.</summary>
-    public Task<List<JobReport>> ListKeysAsync(string jobPath, JobKeys keys) =>
-        ReadChildrenAsync(Znodes.Join(jobPath, JobState.Keys), path => ReadAsync(path, keys));
+    public async Task<List<JobReport>> ListKeysAsync(string jobPath, JobKeys keys)
+    {
+        // All keys together say better than the running ones how long a run may take.
+        List<JobReport> all =
+            await ReadChildrenAsync(Znodes.Join(jobPath, JobState.Keys), path => ReadAsync(path, keys));
+        JobLine line = LineOf(all);
+        return all.ConvertAll(one => one.Job is { } job
+            ? one with { Job = new(job.Name, job.State, job.Hosts, DateTimeOffset.UtcNow, job.Key, line) }
+            : one);
+    }
 
     /// <summary>Reads a job or a key; null if there is none.</summary>
     public Task<JobReport?> ReadAsync(string path) => ReadAsync(path, keys: null);
@@ -91,6 +99,10 @@ internal sealed class JobBoard(TreeAccess tree)
         ? (Znodes.Parent(Znodes.Parent(path)), WorkKeys.KeyOf(Znodes.Name(path)) ?? Znodes.Name(path))
         : (path, null);
 
+    private static JobLine LineOf(List<JobReport> keys) => JobLine.Of(
+        [.. from one in keys where one.Job is not null select new KeyState(one.Job!.Key!, one.Job.State)],
+        DateTimeOffset.UtcNow);
+
     private static string Done(string name, JobAction action, JobState state) => action switch
     {
         JobAction.Pause when state.Last is { IsUnderWay: true } run =>
@@ -98,6 +110,7 @@ internal sealed class JobBoard(TreeAccess tree)
         JobAction.Pause => $"{name} is paused.",
         JobAction.Resume => $"{name} is resumed.",
         JobAction.Withdraw => $"The request for a run of {name} is withdrawn.",
+        JobAction.Rewind => $"{name} is back in the present.",
         _ => $"{name} runs as soon as a host takes it.",
     };
 
@@ -106,7 +119,9 @@ internal sealed class JobBoard(TreeAccess tree)
         JobAction.Pause => $"{name} is paused already, by {state.Paused!.By}.",
         JobAction.Resume when state.Paused is { } pause => $"{pause.By} has paused {name} since you looked.",
         JobAction.Resume => $"{name} is not paused.",
-        JobAction.Withdraw when state.Requested is { } other =>
+        JobAction.Rewind => $"The record of {name} is not from the future.",
+        JobAction.Request => $"{name} has been requested already.",
+        JobAction.Withdraw when (state.Requested ?? state.Asked) is { } other =>
             $"{other.By} has asked for a run of {name} since you looked.",
         JobAction.Withdraw => $"No run of {name} waits. It has begun, or was withdrawn.",
         _ when state.Requested is { } other => $"{other.By} has asked for a run of {name} already.",
@@ -127,7 +142,7 @@ internal sealed class JobBoard(TreeAccess tree)
 
             keys ??= key is null ? null : await ReadKeysAsync(jobPath);
             int hosts = keys?.Hosts ?? (await tree.ExistsAsync(Znodes.Join(path, JobState.Runners)))?.NumChildren ?? 0;
-            return new(path, new(Znodes.Name(jobPath), state, hosts, DateTimeOffset.UtcNow, key, keys?.IsBusy == true));
+            return new(path, new(Znodes.Name(jobPath), state, hosts, DateTimeOffset.UtcNow, key, keys?.Line));
         }
         catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
         {
@@ -148,9 +163,12 @@ internal sealed class JobBoard(TreeAccess tree)
 
         List<ZnodeData> hosts =
             await ReadChildrenAsync(Znodes.Join(Znodes.Parent(jobPath), JobState.Hosts), tree.TryGetAsync);
-        return new(
-            hosts.Count(host => WorkPlanner.NamesOf(new("", host.Data, 0)).Contains(Znodes.Name(jobPath))),
-            await tree.ExistsAsync(Znodes.Join(jobPath, JobState.Runs)) is { NumChildren: > 0 });
+        var keys = new JobKeys(
+            hosts.Count(host => WorkPlanner.NamesOf(new("", host.Data, 0)).Contains(Znodes.Name(jobPath))), LineOf([]));
+        List<JobReport> running = await ReadChildrenAsync(
+            Znodes.Join(jobPath, JobState.Runs),
+            run => ReadAsync($"{jobPath}/{JobState.Keys}/{Znodes.Name(run)}", keys));
+        return keys with { Line = LineOf(running) };
     }
 
     private async Task<List<T>> ReadChildrenAsync<T>(string parent, Func<string, Task<T?>> read)

@@ -84,6 +84,7 @@ internal abstract class SessionTree(int maxZnodes) : TreeAccess
         client = Znodes.Parent(change.Path).EndsWith(JobState.Parent, StringComparison.Ordinal)
             || (change.Action == ZnodeAction.Set && JobState.IsKeyPath(change.Path))
             ? CoordJobs.WithReserve(client, change.Path)
+            : SingletonBoard.IsStatusPath(change.Path) ? CoordSingletons.WithReserve(client, change.Path)
             : client;
         switch (change.Action)
         {

@@ -1,10 +1,12 @@
+using Orleans.Coord.Client.Hosting;
+
 namespace Orleans.Coord.Diagnostics;
 
 /// <summary>
 /// The tree as one caller may read and change it: through a session, or in a silo without one. A refusal is a
 /// <see cref="CoordException"/>.
 /// </summary>
-internal abstract class TreeAccess
+internal abstract class TreeAccess : IWorkTree
 {
     // One request or one turn of a replica reads so many znodes.
     private const int Batch = 250;
@@ -32,6 +34,28 @@ internal abstract class TreeAccess
 
     /// <summary>Reads the names of some children, in order, from the first after a name.</summary>
     public abstract Task<ZnodeChildrenPage> ListAsync(string path, string after, int limit);
+
+    /// <inheritdoc/>
+    public async Task<IReadOnlyList<string>> NamesAsync(string path)
+    {
+        List<string> names = [];
+        try
+        {
+            ZnodeChildrenPage page;
+            do
+            {
+                page = await ListAsync(path, names is [.., var last] ? last : "", Jute.ListPageRequest.MaxNames);
+                names.AddRange(page.Names);
+            }
+            while (page.HasMore);
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoNode)
+        {
+            // It has no children, then.
+        }
+
+        return names;
+    }
 
     /// <summary>The ephemeral znodes at and below a root, and whether some were not found for lack of time.</summary>
     /// <param name="root">Where to search.</param>

@@ -175,13 +175,15 @@ public sealed class HostingServerTests : IAsyncLifetime
     }
 
     [ServerFact]
-    public async Task An_error_of_the_applications_own_ends_the_service()
+    public async Task An_error_of_the_applications_own_ends_only_the_term()
     {
         await using ServiceProvider services = Services();
         using var leader = new Leader(
             services.GetRequiredService<CoordDataSource>(), "one", (_, _) => throw new InvalidOperationException());
         await leader.StartAsync(CancellationToken.None);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => leader.ExecuteTask!.Soon());
+        long first = await leader.Led.Reader.ReadAsync().AsTask().Soon();
+        Assert.True(await leader.Led.Reader.ReadAsync().AsTask().Soon() > first);
+        await leader.StopAsync(CancellationToken.None);
     }
 
     private async Task CandidatesAsync(int count)

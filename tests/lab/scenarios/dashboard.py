@@ -38,7 +38,7 @@ AXE = "axe-core@4.14.1"
 SESSION_MS = 600_000
 VIEWS = {"overview": "Figures", "locks": "/locks/report", "sessions": "0x", "tree=%2Fapp": "host=db1",
          "jobs": "Report", "elections": " won"}
-REPORT = {"schedule": "0 3 * * *", "timeZone": "Europe/Berlin", "after": "2030-06-15T03:00:00+02:00",
+REPORT = {"schedule": "0 3 * * *", "timeZone": "Europe/Berlin", "after": "2020-06-15T03:00:00+02:00",
           "next": "2031-06-15T03:00:00+02:00",
           "last": {"attempt": 2, "runner": "web-1:7", "startedAt": "2030-06-15T01:00:00.1234567+00:00",
                    "outcome": "retrying", "error": "IOException: <b>full"}}

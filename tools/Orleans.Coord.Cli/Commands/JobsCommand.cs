@@ -1,15 +1,13 @@
 using System.CommandLine;
-using System.Globalization;
 using System.Text.Json.Nodes;
 using Orleans.Coord.Client.Hosting;
+using static Orleans.Coord.Cli.WorkText;
 
 namespace Orleans.Coord.Cli;
 
 /// <summary><c>coord jobs</c>.</summary>
 internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs and their runs; pause, resume or run one")
 {
-    private const int TextColumns = 60;
-
     private readonly Argument<string> _path =
         PathArgument("root", "The root of the application's connection string (default /)", optional: true);
 
@@ -18,6 +16,7 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
     private readonly Option<string?> _resume = NameOption("--resume", "End a job's pause");
     private readonly Option<string?> _run = NameOption("--run", "Run a job once now, even if it is paused");
     private readonly Option<string?> _withdraw = NameOption("--withdraw", "Take back a --run that has not begun");
+    private readonly Option<string?> _rewind = NameOption("--rewind", "Undo what a clock that was ahead has recorded");
     private readonly Option<string?> _keys = NameOption("--keys", "Show all keys of a job by key");
 
     private readonly Option<string?> _key =
@@ -35,7 +34,7 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
         ("coord jobs --json", "with exact times and whole errors"),
     ];
 
-    private Option<string?>[] Choices => [_history, _pause, _resume, _run, _withdraw, _keys];
+    private Option<string?>[] Choices => [_history, _pause, _resume, _run, _withdraw, _rewind, _keys];
 
     /// <inheritdoc/>
     public override IReadOnlyList<Symbol> Parameters => [_path, .. Choices, _key];
@@ -55,7 +54,7 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
         if (chosen is not [var choice] || (choice == _keys && key is not null))
         {
             throw CliException.Usage(
-                "Use one of --history, --pause, --resume, --run and --withdraw, with or without --job-key. "
+                "Use one of --history, --pause, --resume, --run, --withdraw and --rewind, with or without --job-key. "
                 + "Or use --keys.");
         }
 
@@ -67,6 +66,11 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
             return Show(context, await board.ListKeysAsync(report.Path, keys), WriteJobs);
         }
 
+        if (choice == _rewind)
+        {
+            return await RewindAsync(context, board, report);
+        }
+
         CoordJobStatus job = report.Job ?? throw new CliException(
             $"{name} is a job by key. Name one with --job-key. `coord jobs --keys {name}` lists them.");
         if (choice == _history)
@@ -75,8 +79,7 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
         }
 
         JobAction action = Enum.Parse<JobAction>(choice.Name.TrimStart('-'), ignoreCase: true);
-        (bool isDone, string text) =
-            await board.OrderAsync(report.Path, action, $"{Environment.UserName}@{Environment.MachineName}");
+        (bool isDone, string text) = await board.OrderAsync(report.Path, action, Operator);
         if (!isDone && action is JobAction.Run or JobAction.Withdraw)
         {
             throw new CliException(Plain(text), ExitCode.Conflict);
@@ -114,6 +117,23 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
         }
 
         return report.Error is null ? report : throw new CliException(report.Error);
+    }
+
+    // A wrong clock affects all keys of a job alike.
+    private static async Task<int> RewindAsync(CommandContext context, JobBoard board, JobReport job)
+    {
+        List<JobReport> all = job.Keys is { } keys ? await board.ListKeysAsync(job.Path, keys) : [job];
+        int changed = 0;
+        foreach (JobReport[] some in all.Where(static one => one.Job is { IsAhead: true }).Chunk(100))
+        {
+            changed += (await Task.WhenAll(some.Select(one => board.OrderAsync(one.Path, JobAction.Rewind, Operator))))
+                .Count(static order => order.IsDone);
+        }
+
+        context.Report(
+            new JsonObject { ["path"] = job.Path, ["changed"] = changed > 0, ["records"] = changed },
+            changed == 0 ? "No record is from the future." : $"Records that are back in the present: {changed}.");
+        return ExitCode.Ok;
     }
 
     // Thousands of keys would hide the other jobs, so a job by key has one row. Programs get all keys.
@@ -191,7 +211,7 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
             CoordJobRunStatus? last = job.Runs is [var newest, ..] ? newest : null;
             table.Add(
                 new(Plain(job.Key ?? job.Name), context.Paint.Name),
-                Short($"{job.Schedule} {job.TimeZone}"),
+                job.Schedule is "" ? "on request" : Short($"{job.Schedule} {job.TimeZone}"),
                 Time(last?.StartedAt),
                 last is null ? "-" : Outcome(context.Paint, last),
                 Short(last?.Runner ?? "-"),
@@ -220,12 +240,11 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
         table.Write(context.Out, context.Paint, withHeadings: !context.Quiet);
     }
 
-    private static Cell Hosts(Paint paint, int hosts) => new($"{hosts}", hosts == 0 ? paint.Bad : paint.Good);
-
     private static Cell Next(Paint paint, CoordJobStatus job) => job switch
     {
         { IsOverdue: true } => new Cell("overdue", paint.Bad),
-        { RequestedBy: { } by } => new Cell(Short($"now, for {by}"), paint.Warn),
+        { RequestedBy: { } by } and ({ IsPaused: false } or { State.Requested: not null }) =>
+            new Cell(Short($"now, for {by}"), paint.Warn),
         { PausedBy: { } by } => new Cell(Short($"paused by {by}"), paint.Warn),
         _ => Time(job.NextRunAt),
     };
@@ -238,14 +257,4 @@ internal sealed class JobsCommand() : CliCommand("jobs", "Show scheduled jobs an
             CoordJobOutcome.Retrying or CoordJobOutcome.Interrupted => paint.Warn,
             _ => paint.Bad,
         });
-
-    // The schedule beside it has a zone of its own, so a time in this machine's zone must say which that is.
-    private static string Time(DateTimeOffset? time) =>
-        time?.ToLocalTime().ToString("yyyy-MM-dd HH:mm:ss zzz", CultureInfo.InvariantCulture) ?? "-";
-
-    private static string Short(string text) => Plain(text.Length > TextColumns ? text[..TextColumns] + "…" : text);
-
-    // Anybody may have written it, so it must not reach the terminal with control characters.
-    private static string Plain(string text) =>
-        string.Concat(text.Select(static letter => char.IsControl(letter) ? ' ' : letter));
 }

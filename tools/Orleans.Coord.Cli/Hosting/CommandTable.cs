@@ -18,8 +18,9 @@ internal static class CommandTable
         ]),
         ("Operate", [
             new StatusCommand(), new TopCommand(), new SessionsCommand(), new LocksCommand(), new JobsCommand(),
-            new MemberCommand(), new DoctorCommand(), new BenchCommand(), new DashboardCommand(), new SnapshotCommand(),
-            new CertCommand(), new SupportCommand(), new NamespaceCommand(), new DrainCommand(),
+            new SingletonsCommand(), new MemberCommand(), new DoctorCommand(), new BenchCommand(),
+            new DashboardCommand(), new SnapshotCommand(), new CertCommand(), new SupportCommand(),
+            new NamespaceCommand(), new DrainCommand(),
         ]),
         ("Terminal", [
             new ShellCommand(), new CompletionCommand(),

@@ -23,6 +23,6 @@ internal static partial class ClusterZnodes
     public static string? RootOf(string path) =>
         Work().Match(path) is { Success: true } match ? path[..match.Index] : null;
 
-    [GeneratedRegex("(/scheduled-jobs|/orleans/[^/]+/singletons)(/|$)")]
+    [GeneratedRegex("(/scheduled-jobs|/coord-singletons|/coord-processes|/orleans/[^/]+/singletons)(/|$)")]
     private static partial Regex Work();
 }

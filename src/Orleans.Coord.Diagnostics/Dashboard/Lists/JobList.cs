@@ -16,7 +16,7 @@ internal sealed class JobList(Surveys surveys, Func<TreeAccess> open, bool isApp
             string name = $"{root}/{Znodes.Name(report.Path)}"[1..];
             int hosts = report.Keys?.Hosts ?? report.Job?.Hosts ?? 0;
             var of = new WorkClass(report.Path, name, hosts, IsKeyed: report.Keys is not null);
-            IReadOnlyList<string> keys = of.IsKeyed ? await NamesAsync(tree, Znodes.Join(of.Path, JobState.Keys)) : [];
+            IReadOnlyList<string> keys = of.IsKeyed ? await tree.NamesAsync(Znodes.Join(of.Path, JobState.Keys)) : [];
             await foreach (JobReport one in ReadAsync(tree, report, keys.Select(WorkKeys.KeyOf).OfType<string>()))
             {
                 if (one.Job is { } job)
@@ -77,7 +77,7 @@ internal sealed class JobList(Surveys surveys, Func<TreeAccess> open, bool isApp
         {
             string? key = WorkKeys.KeyOf(Znodes.Name(read.Path));
             return JobState.Parse((read as DataResult)?.Node, read.Path) is { } state
-                ? new(read.Path, new(name, state, all.Hosts, DateTimeOffset.UtcNow, key, all.IsBusy))
+                ? new(read.Path, new(name, state, all.Hosts, DateTimeOffset.UtcNow, key, all.Line))
                 : read is FailedRead { Code: CoordErrorCode.NoAuth }
                     ? new(read.Path, null, $"You may not read {read.Path}.")
                     : null;

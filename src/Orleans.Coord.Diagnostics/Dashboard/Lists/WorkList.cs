@@ -73,19 +73,6 @@ internal abstract class WorkList(string view, Surveys surveys, Func<TreeAccess> 
             : all.Take(MaxTroubles).Append(new($"{all.Count - MaxTroubles} more {view} are in trouble.", view, ""));
     }
 
-    /// <summary>The names of a znode's children; none if it is missing.</summary>
-    protected static async Task<IReadOnlyList<string>> NamesAsync(TreeAccess tree, string path)
-    {
-        try
-        {
-            return (await tree.ListAsync(path, "", Jute.ListPageRequest.MaxNames)).Names;
-        }
-        catch (CoordException e) when (e.Code == CoordErrorCode.NoNode)
-        {
-            return [];
-        }
-    }
-
     /// <summary>Adds all that the application with a root has. The root is empty, or begins with a slash.</summary>
     protected abstract Task FindAsync(TreeAccess tree, string root, Found found);
 

@@ -1,4 +1,4 @@
-// Singleton grains: where each one works, and since when.
+// Singletons: where each one works, and since when.
 import { ago, el, to } from './dom.js';
 import { classes } from './classes.js';
 import { filtered, listView } from './list.js';
@@ -15,9 +15,9 @@ const card = ({ label, path, lock, host, since, token, problem }) => el('li', { 
 export const singletons = (main, { filter }) => listView(main, {
   name: 'singletons',
   title: 'Singletons',
-  hint: 'The singleton grains of your silos, those in trouble first.',
-  placeholder: 'Class, key or silo',
+  hint: 'Your singletons, those in trouble first.',
+  placeholder: 'Class, key or process',
   filter,
-  above: (answer) => classes('singletons', answer.classes, 'Keys on each silo'),
+  above: (answer) => classes('singletons', answer.classes, 'Keys in each process'),
   draw: (answer) => answer.singletons.map(card),
 });

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Client.Hosting.Tests;
+namespace Orleans.Coord.Recipes.Tests;
 
 public sealed class TermPaceTests
 {

@@ -1,4 +1,4 @@
-namespace Orleans.Coord.Client.Hosting;
+namespace Orleans.Coord.Recipes;
 
 /// <summary>
 /// How long a candidate waits before it runs for leader again. The wait grows with the number of terms in a row that

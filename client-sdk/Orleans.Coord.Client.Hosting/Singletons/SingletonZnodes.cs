@@ -1,12 +1,9 @@
 using System.Text;
-using Orleans.Coord.Client;
-using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Jute;
-using Orleans.Coord.Recipes;
 
-namespace Orleans.Coord.Clustering;
+namespace Orleans.Coord.Client.Hosting;
 
-/// <summary>Creates and deletes the znodes of one singleton: its key, its state and its lock's parent.</summary>
+/// <summary>Creates and deletes the znodes of one singleton: its key, state, status and lock's parent.</summary>
 internal sealed class SingletonZnodes(CoordClient client, SingletonPaths paths, string type, string key)
 {
     /// <summary>The size of a state that adding a key counts.</summary>
@@ -20,6 +17,8 @@ internal sealed class SingletonZnodes(CoordClient client, SingletonPaths paths, 
 
     private string Key => paths.KeyOf(type, key);
 
+    private string Status => paths.StatusOf(type, key);
+
     // Deleting makes room, so it must pass a full tree.
     private CoordClient Clearing => client.UsingReserve(ReserveLevel.Clearing, paths.Root);
 
@@ -29,10 +28,10 @@ internal sealed class SingletonZnodes(CoordClient client, SingletonPaths paths, 
     /// </summary>
     public Task<bool> AddAsync(IReadOnlyList<Acl> acl, CancellationToken cancellationToken) => WorkKeys.AddAsync(
         client, paths.KeysOf(type), key,
-        async path =>
+        async (adding, path) =>
         {
             byte[] room = new byte[CountedZnodeBytes + CountedStateBytes + (3 * WorkKeys.NameOf(key).Length)];
-            CoordResult<CreatedZnode> made = await client
+            CoordResult<CreatedZnode> made = await adding
                 .TryCreateAsync(path, room, acl: acl, cancellationToken: cancellationToken).ConfigureAwait(false);
             return made.Code == CoordErrorCode.NoNode ? throw CoordException.For(made.Code, path) : made.Succeeded;
         },
@@ -65,16 +64,72 @@ internal sealed class SingletonZnodes(CoordClient client, SingletonPaths paths, 
             }
         }
 
-        if (await state.ConfigureAwait(false) is null)
+        if (await state.ConfigureAwait(false) is null
+            && (await client.TryCreateAsync(_state, acl: acl, cancellationToken: cancellationToken)
+                .ConfigureAwait(false)).Code == CoordErrorCode.NoNode)
         {
-            await client.TryCreateAsync(_state, acl: acl, cancellationToken: cancellationToken).ConfigureAwait(false);
+            // Somebody has deleted the class's folders, or the tree has lost them with all its data.
+            await client.EnsurePathAsync(paths.Root, cancellationToken).ConfigureAwait(false);
+            await client.EnsurePathAsync(_state, acl, cancellationToken).ConfigureAwait(false);
         }
 
         return true;
     }
 
-    /// <summary>Removes the key, and empties the state in the same write. Returns false if there was no key.</summary>
+    /// <summary>Changes the status by compare-and-set. Returns false if the change gives null.</summary>
+    /// <exception cref="KeyNotFoundException">The key was removed.</exception>
+    public async Task<bool> ChangeRecordAsync(
+        bool isKeyed, IReadOnlyList<Acl> acl, Func<SingletonRecord, SingletonRecord?> change,
+        CancellationToken cancellationToken)
+    {
+        while (true)
+        {
+            ZnodeData? stored = await client.TryGetAsync(Status, cancellationToken).ConfigureAwait(false);
+            if (change(SingletonRecord.Parse(stored)) is not { } next)
+            {
+                return false;
+            }
+
+            // Otherwise a key that is being removed could leave a status behind.
+            CoordTransaction write = isKeyed ? client.CreateTransaction().Check(Key) : client.CreateTransaction();
+            write = stored is null
+                ? write.Create(Status, next.ToBytes(), acl: acl)
+                : write.IfCreatedAt(Status, stored.Stat.Czxid).Set(Status, next.ToBytes(), stored.Stat.Version);
+            try
+            {
+                await write.CommitAsync(cancellationToken).ConfigureAwait(false);
+                return true;
+            }
+            catch (TransactionFailedException e) when (e.Code == CoordErrorCode.NoNode && isKeyed && e.FailedIndex == 0)
+            {
+                throw new KeyNotFoundException($"The singleton '{type}' has no key '{key}'.", e);
+            }
+            catch (TransactionFailedException e) when (e.Code == CoordErrorCode.NoNode)
+            {
+                // Only silos of an earlier release have had the class so far.
+                await client.EnsurePathAsync(paths.StatusesOf(type), acl, cancellationToken).ConfigureAwait(false);
+            }
+            catch (TransactionFailedException e) when (e.Code is CoordErrorCode.BadVersion or CoordErrorCode.NodeExists)
+            {
+                // The singleton's host or another operator was faster.
+            }
+        }
+    }
+
+    /// <summary>Removes the key. Returns false if there was none.</summary>
     public async Task<bool> RemoveAsync(bool keepState, CancellationToken cancellationToken)
+    {
+        bool wasThere = await RemoveKeyAsync(keepState, cancellationToken).ConfigureAwait(false);
+        if (!keepState && await client.ExistsAsync(Status, cancellationToken).ConfigureAwait(false) is { } status)
+        {
+            await client.TryDeleteUnchangedAsync(Status, status, cancellationToken).ConfigureAwait(false);
+        }
+
+        return wasThere;
+    }
+
+    // It empties the state in the same write.
+    private async Task<bool> RemoveKeyAsync(bool keepState, CancellationToken cancellationToken)
     {
         while (true)
         {

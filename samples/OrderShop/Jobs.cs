@@ -1,14 +1,28 @@
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Storage;
 using Orleans.Coord.Client.Hosting;
 
 namespace OrderShop;
 
-/// <summary>Counts the stock every other second, in one of the shops.</summary>
-internal sealed class Stock : ICoordJob
+/// <summary>Counts the stock every other second, in one of the shops. A repeated run adds no second count.</summary>
+internal sealed class Stock(ShopDb db) : ICoordJob
 {
-    public Task RunAsync(CoordJobRun run, CancellationToken cancellationToken)
+    private const int Delivered = 1000;
+
+    public async Task RunAsync(CoordJobRun run, CancellationToken cancellationToken)
     {
+        await db.Database.CreateExecutionStrategy().ExecuteAsync(() => run.CommitOnceAsync(
+            db.Database.GetDbConnection(),
+            async (fenced, token) =>
+            {
+                db.ChangeTracker.Clear();
+                await using IDbContextTransaction? used = await db.Database.UseTransactionAsync(fenced, token);
+                int left = Delivered - await db.Invoices.CountAsync(token);
+                db.Counts.Add(new() { At = run.ScheduledFor.ToUniversalTime(), Left = left });
+                await db.SaveChangesAsync(token);
+            },
+            cancellationToken));
         Console.WriteLine($"stock counted for {run.ScheduledFor.ToUnixTimeSeconds()}");
-        return Task.CompletedTask;
     }
 }
 

@@ -33,6 +33,7 @@ public sealed class ShopTests
         WebApplicationBuilder builder = WebApplication.CreateBuilder(["--urls=http://127.0.0.1:0"]);
         builder.Services.AddCoordClient(options => options.ConnectionString = server.ConnectionString);
         builder.Services.AddShop();
+        builder.Services.AddScoped<IOrders, OrdersInMemory>();
         WebApplication app = builder.Build();
         app.MapShop();
         await app.StartAsync();

@@ -1,3 +1,4 @@
+using Microsoft.EntityFrameworkCore;
 using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
 
@@ -8,13 +9,19 @@ public static class Shop
 {
     public static void AddShop(this IServiceCollection services)
     {
+        services.AddDbContext<ShopDb>((all, db) => db.UseNpgsql(
+            all.GetRequiredService<IConfiguration>().GetConnectionString("db"),
+            npgsql => npgsql.EnableRetryOnFailure()));
+        services.AddScoped<IOrders, Orders>();
+        services.AddHostedService<CreateTables>();
         services.AddCoordJob<Report>("Report", "*/5 * * * *");
         services.AddHealthChecks().AddCoordJobs();
     }
 
     public static void MapShop(this IEndpointRouteBuilder routes) => routes.MapPost("/orders/{id:int}/pay", PayAsync);
 
-    private static async Task<IResult> PayAsync(int id, CoordDataSource coord, CancellationToken aborted)
+    private static async Task<IResult> PayAsync(
+        int id, CoordDataSource coord, IOrders orders, CancellationToken aborted)
     {
         // One request at a time has an order, on whichever replica it arrives.
         await using CoordHandle? held = await coord.CreateLock($"/orders/{id}").TryAcquireAsync(aborted);
@@ -23,7 +30,13 @@ public static class Shop
             return Results.Conflict($"Somebody is paying order {id}.");
         }
 
-        // Your work goes here. Stop when held.HandleLostToken is cancelled, and store the token with your writes.
-        return Results.Ok(new { Order = id, held.FencingToken });
+        try
+        {
+            return Results.Ok(await orders.PayAsync(id, held, aborted));
+        }
+        catch (NotHeldException)
+        {
+            return Results.Conflict($"This replica has lost order {id}. Try again.");
+        }
     }
 }

@@ -12,7 +12,7 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from lab import cli, databases, monitoring, servers, suite, zkwire
+from lab import cli, databases, monitoring, postgres, servers, suite, zkwire
 from lab.applications import Sample
 from lab.browser import Browser
 from lab.scenarios import dashboard
@@ -20,7 +20,7 @@ from lab.scenarios.dashboard import click, press, sees, show
 from lab.zkwire import HOST
 
 SUITES = [suite.Suite("steering", part="operations", minutes=20)]
-NEEDS = ["chromium", "prometheus", "python3-kazoo", "redis-server"]
+NEEDS = ["chromium", "postgresql", "prometheus", "python3-kazoo", "redis-server"]
 
 PASSWORD = "of the support staff"
 CONFLICT = 5
@@ -29,13 +29,14 @@ CONFLICT = 5
 class Shop(Sample):
     """One process of the sample, with `coord` at its client port."""
 
-    def __init__(self, redis, folder, *arguments):
-        self.redis = redis
+    def __init__(self, redis, database, folder, *arguments):
+        self.redis, self.database = redis, database
         self.admin_port, client_port = servers.free_port(), servers.free_port()
         self.url, self.address = f"http://{HOST}:{self.admin_port}", f"{HOST}:{client_port}"
         super().__init__(
             "OrderShop", f"password={PASSWORD}", f"redis={redis.connection}", f"urls={self.url}",
-            f"port={servers.free_port()}", f"clientPort={client_port}", *arguments, folder=folder,
+            f"port={servers.free_port()}", f"clientPort={client_port}", f"db={database.connection_string()}",
+            *arguments, folder=folder,
             # The keys of its cookies go there.
             environment={"HOME": str(folder)})
         self.coord = cli.Coord(self)
@@ -78,10 +79,11 @@ def shops(*arguments):
     servers.build(servers.program_of("samples/OrderShop"))
     with contextlib.ExitStack() as ends:
         redis = ends.enter_context(databases.Redis())
+        database = ends.enter_context(postgres.Postgres())
         folder = Path(ends.enter_context(tempfile.TemporaryDirectory(prefix="shop-")))
         started = []
         for own in arguments:
-            started.append(ends.enter_context(Shop(redis, folder, *own)))
+            started.append(ends.enter_context(Shop(redis, database, folder, *own)))
             started[-1].await_hosts(len(started))
         yield folder, *started
 
@@ -115,7 +117,7 @@ def free_the_lock(page, shop, other, prometheus):
         dashboard.picture(page, "shop-free")
         click(page, "Free it")
         sees(page, "no longer holds /shop/invoices")
-        assert "has lost the lock" in stuck.result() and "has its invoice" in waiting.result()
+        assert "has lost the lock" in stuck.result() and "has its invoice, number 2," in waiting.result()
     finally:
         pool.shutdown(wait=False)
     for expression in (slower("wait", "granted"), 'coord_recipe_losses_total{coord_recipe="lock"} == 1'):
@@ -163,6 +165,15 @@ def test_operator():
         free_the_lock(page, shop, other, prometheus)
         steer_the_jobs(page, other, folder, prometheus)
         assert page.complaints == [], page.complaints
+
+
+def test_invoices():
+    """two shops give 20 orders at once the numbers 1 to 20, and count the stock"""
+    with shops([], []) as (_, *both), concurrent.futures.ThreadPoolExecutor(8) as pool:
+        said = list(pool.map(lambda order: both[order % 2].ask(f"/invoices/{order}", "POST"), range(20)))
+        assert sorted(int(re.search(r"number (\d+)", line)[1]) for line in said) == list(range(1, 21)), said
+        assert both[1].ask("/invoices/0", "POST").partition(", token")[0] == said[0].partition(", token")[0]
+        suite.eventually(lambda: any(shop.says("stock counted") for shop in both), "a count")
 
 
 def test_silence():

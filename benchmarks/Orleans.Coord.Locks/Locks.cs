@@ -41,8 +41,19 @@ internal static class Locks
         "redis" => RedisAsync(address),
         "etcd" => Task.FromResult(Etcd(address)),
         "kahuna" => KahunaAsync(address),
+        _ when kind.StartsWith("pay-", StringComparison.Ordinal) => PaymentsAsync(kind, address),
         _ => throw new ArgumentException($"There is no lock '{kind}'", nameof(kind)),
     };
+
+    /// <summary>Makes this process a replica, with the key and the TLS that it has in production.</summary>
+    public static async Task<CoordDataSource> StartReplicaAsync(string database)
+    {
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.AddCoordPostgres(database, static coord => coord.Address = "127.0.0.1");
+        IHost host = builder.Build();
+        await host.StartAsync().ConfigureAwait(false);
+        return host.Services.GetRequiredService<CoordDataSource>();
+    }
 
     private static async Task<Func<Task<Contender>>> CoordAsync(string address, bool inBackground)
     {
@@ -54,14 +65,12 @@ internal static class Locks
         });
     }
 
-    // This process is a replica, with the key and the TLS that it has in production.
+    private static async Task<Func<Task<Contender>>> PaymentsAsync(string kind, string address) =>
+        Alike(await Payments.OpenAsync(kind, address).ConfigureAwait(false));
+
     private static async Task<Func<Task<Contender>>> ReplicaAsync(string database)
     {
-        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.AddCoordPostgres(database, static coord => coord.Address = "127.0.0.1");
-        IHost host = builder.Build();
-        await host.StartAsync().ConfigureAwait(false);
-        var coord = host.Services.GetRequiredService<CoordDataSource>();
+        CoordDataSource coord = await StartReplicaAsync(database).ConfigureAwait(false);
         return Alike(name =>
         {
             CoordLock mutex = coord.CreateLock("/" + name);

@@ -15,6 +15,7 @@ if (args is not ([_, _, "hold", _] or [_, _, "own" or "new" or "shared", _, _]))
         Each contender has a name of its own, or takes a new name each time, or all share one name.
         KIND is coord, coord-background, replica, postgres, redis, etcd, or kahuna, whose ADDRESS is a folder.
         floor is for one caller with its own name. orleans only starts a silo.
+        pay-fenced, pay-unfenced, pay-advisory and pay-transaction also pay under the lock, with own or shared.
         """);
     return 2;
 }
@@ -66,7 +67,7 @@ async Task<List<int>> RaceAsync(int number, long start, TimeSpan limit)
         Acquire acquire = isNew ? contenders[number]($"order{Interlocked.Increment(ref names)}") : known[number];
         await using IAsyncDisposable handle = await acquire();
         waited.Add((int)Stopwatch.GetElapsedTime(asked).TotalMicroseconds);
-        if (Interlocked.Increment(ref holders) != 1 && isShared)
+        if (Interlocked.Increment(ref holders) != 1 && isShared && handle != Stream.Null)
         {
             throw new InvalidOperationException("Two hold the lock at a time");
         }

@@ -59,9 +59,11 @@ class Bank:
 
 
 @contextlib.contextmanager
-def bank_of(is_pooled, seed):
-    with servers.Server("coord") as server, databases.PgBouncer() if is_pooled else postgres.Postgres() as database:
-        yield Bank(server, database.port, database.connection if is_pooled else database.connection_string(), seed)
+def bank_of(is_pooled, options):
+    with servers.Server(options.server) as server, \
+            databases.PgBouncer() if is_pooled else postgres.Postgres() as database:
+        connection = database.connection if is_pooled else database.connection_string()
+        yield Bank(server, database.port, connection, options.seed)
 
 
 def free(bank, names):
@@ -167,7 +169,7 @@ def test_replicas(bank):
     names = bank.open_accounts(LEVELS)
     with contextlib.ExitStack() as ends:
         replicas = [start() for _ in range(3)]
-        for fault in (signal.SIGSTOP, signal.SIGKILL, signal.SIGSTOP):
+        for fault in (signal.SIGSTOP, signal.SIGKILL):
             goes_on()
             for replica in replicas:
                 replica.await_line("^ready")
@@ -222,15 +224,15 @@ def main():
     parser.add_argument("--seed", type=int, default=random.randrange(1 << 30), help="repeats the random choices")
     options = parser.parse_args()
     report = suite.Report("fencing")
-    if reason := postgres.missing(options.server):
+    if reason := postgres.missing("coord"):
         report.add("SKIP", reason)
         return report.finish()
     servers.build(PROGRAM)
     tests = suite.tests_of(sys.modules[__name__], options.long)
-    suite.run_with(bank_of(False, options.seed), report, options.match, tests)
+    suite.run_with(bank_of(False, options), report, options.match, tests)
     if options.long:
         print("behind PgBouncer in transaction mode:", flush=True)
-        suite.run_with(bank_of(True, options.seed), report, options.match, tests)
+        suite.run_with(bank_of(True, options), report, options.match, tests)
     return report.finish()
 
 

@@ -104,6 +104,25 @@ public sealed class SessionHandOverTests : WithOneServer, IDisposable
     }
 
     [Fact]
+    public async Task A_waiter_asks_again_if_its_sessions_holder_is_deleted_without_a_release()
+    {
+        await using CoordClient client = await ConnectAsync();
+        CoordHandle first = await new CoordLock(client, Path).AcquireAsync();
+        Task<CoordHandle> waiting = await WaitBehindAsync(client, 1);
+        string place = await PlaceAsync(1);
+        Proxy.StallRequests();
+
+        // The end of a session deletes its znodes in this way, one after the other.
+        await Other.DeleteAsync(first.Path);
+        await Eventually.TrueAsync(() => waiting.IsCompleted || !first.IsHeld, "the holder has heard of it");
+        await Task.Delay(200);
+        await Other.DeleteAsync(place);
+        Proxy.Resume();
+        await using CoordHandle second = await waiting.Soon();
+        Assert.NotEqual(place, second.Path);
+    }
+
+    [Fact]
     public async Task A_waiter_that_has_heard_of_its_deletion_goes_to_the_end_of_the_line()
     {
         await using CoordClient client = await ConnectAsync();

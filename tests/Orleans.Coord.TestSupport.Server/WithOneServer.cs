@@ -23,6 +23,9 @@ public abstract class WithOneServer : IAsyncLifetime
         await Source.DisposeAsync();
         await Other.DisposeAsync();
         await Server.DisposeAsync();
+
+        // xunit calls only DisposeAsync of a class that has both.
+        (this as IDisposable)?.Dispose();
     }
 
     protected static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);

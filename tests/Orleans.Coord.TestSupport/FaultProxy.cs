@@ -54,6 +54,9 @@ public sealed class FaultProxy : IDisposable
     /// <summary>Holds answers back; requests pass.</summary>
     public void StallAnswers() => _answers = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>Holds requests back; answers and events pass.</summary>
+    public void StallRequests() => _requests = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     /// <summary>Holds back both directions.</summary>
     public void Stall()
     {

@@ -72,9 +72,8 @@ internal sealed class Turn(ICoordClient client, LookAhead ahead, CreatedZnode ow
     private async Task<bool> IsFreeAfterAsync(PlaceInLine place, Watched<Stat> last, WaitLimit wait)
     {
         OwnChanged = place.Own.Changed;
-        Task? handOver = takesOver && last.Value.EphemeralOwner == own.Stat.EphemeralOwner
-            ? front.WaitForHandOver(last.Value.Czxid)
-            : null;
+        bool isOfSession = last.Value.EphemeralOwner == own.Stat.EphemeralOwner;
+        Task? handOver = takesOver && isOfSession ? front.WaitForHandOver(last.Value.Czxid) : null;
         try
         {
             await wait.UntilAsync(Task.WhenAny(
@@ -96,7 +95,8 @@ internal sealed class Turn(ICoordClient client, LookAhead ahead, CreatedZnode ow
             return true;
         }
 
-        if (!last.Changed.IsCompleted)
+        // The end of this session also deletes its contenders, and the event for this place may come second.
+        if (!last.Changed.IsCompleted || isOfSession)
         {
             return false;
         }

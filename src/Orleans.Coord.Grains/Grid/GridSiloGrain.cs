@@ -28,7 +28,7 @@ internal interface IGridSiloGrain : IGrainWithIntegerKey
 /// <summary>Passes the planner's calls to its silo.</summary>
 [PinnedPlacement]
 [GrainDirectory(EchoDirectory.Name)]
-[GrainType("coord.gridsilo")]
+[GrainType("coord.gridsilo")] // 0.6.0 takes the log of a store from an owner that lacks this grain type.
 [Immovable]
 internal sealed class GridSiloGrain(IGrainContext context) : IGrainBase, IGridSiloGrain, IIncomingGrainCallFilter
 {

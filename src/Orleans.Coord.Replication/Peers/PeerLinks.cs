@@ -154,8 +154,12 @@ internal sealed class PeerLinks
         }
     }
 
-    /// <summary>The feature level that a member knows; 0 for one that is not linked.</summary>
-    public byte FeatureLevelOf(ReplicaId member) => _levels.GetValueOrDefault(member);
+    /// <summary>
+    /// The feature level that a member knows; 0 for one that is not linked. A byte with its highest bit set is no
+    /// level. Releases before 0.6.0 send one, and an upgrade that skips a release must not raise the level above them.
+    /// </summary>
+    public byte FeatureLevelOf(ReplicaId member) =>
+        _levels.TryGetValue(member, out byte level) && level < 0x80 ? level : default;
 
     /// <summary>The link to a member broke.</summary>
     public void Unreachable(ReplicaId peer)

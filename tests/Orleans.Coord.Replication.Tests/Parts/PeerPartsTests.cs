@@ -130,7 +130,9 @@ public sealed class PeerPartsTests
     public void A_member_that_is_not_linked_knows_no_level()
     {
         PartsOfOne parts = PartsOfOne.Follower();
-        parts.Links.Heard(PartsOfOne.Other, 0x83);
+        parts.Links.Heard(PartsOfOne.Other, 0x8F);
+        Assert.Equal(0, parts.Links.FeatureLevelOf(PartsOfOne.Other));
+        parts.Links.Heard(PartsOfOne.Other, 3);
         Assert.Equal(3, parts.Links.FeatureLevelOf(PartsOfOne.Other));
         parts.Links.Unreachable(PartsOfOne.Other);
         Assert.Equal(0, parts.Links.FeatureLevelOf(PartsOfOne.Other));

@@ -114,8 +114,7 @@ public sealed class SessionHandOverTests : WithOneServer, IDisposable
 
         // The end of a session deletes its znodes in this way, one after the other.
         await Other.DeleteAsync(first.Path);
-        await Eventually.TrueAsync(() => waiting.IsCompleted || !first.IsHeld, "the holder has heard of it");
-        await Task.Delay(200);
+        await Task.WhenAny(waiting, Task.Delay(500));
         await Other.DeleteAsync(place);
         Proxy.Resume();
         await using CoordHandle second = await waiting.Soon();

@@ -21,6 +21,7 @@ internal sealed class HeldZnode : CoordHandle
     private int _isWatched;
     private volatile CancellationTokenSource? _released;
     private LineFront? _front;
+    private bool _handsOver;
     private volatile Fence? _fence;
     private volatile CoordException? _refusal;
     private Task? _release;
@@ -108,8 +109,17 @@ internal sealed class HeldZnode : CoordHandle
         (HasSharedName ? transaction.IfCreatedAt(Path, FencingToken) : transaction)
             .Check(Path, IsReleased ? int.MaxValue : CoordClient.AnyVersion);
 
-    /// <summary>Lets its release hand the lock to the next waiter of the session. It disposes the front.</summary>
-    public void HandOverAt(LineFront front) => (_front, front.Holder) = (front, this);
+    /// <summary>Lets the session's waiters learn of its release. It disposes the front.</summary>
+    /// <param name="front">What they share.</param>
+    /// <param name="handsOver">Whether the next of them may go on before the delete is answered.</param>
+    public void StandAt(LineFront front, bool handsOver)
+    {
+        (_front, _handsOver) = (front, handsOver);
+        if (handsOver)
+        {
+            front.Holder = this;
+        }
+    }
 
     public override async ValueTask DisposeAsync()
     {
@@ -167,6 +177,7 @@ internal sealed class HeldZnode : CoordHandle
         Hold?.End(isLost: !IsHeld);
         _watchLater?.Dispose();
         _released?.Cancel();
+        Interlocked.Exchange(ref _front, null)?.Leave(this, handsOver: false);
         lock (_gate)
         {
             return _release ??= ReleaseOnceAsync(delete);
@@ -177,12 +188,20 @@ internal sealed class HeldZnode : CoordHandle
     {
         // After a loss, another session may have a znode of the same name.
         bool wasHeld = IsHeld;
+        LineFront? front = Interlocked.Exchange(ref _front, null);
+        if (wasHeld)
+        {
+            front?.NoteRelease(this);
+        }
+
         Task release = ReleaseByAsync(
             () => OwnNode.DeleteAsync(_client, Path, HasSharedName || !wasHeld ? FencingToken : null));
 
         // The server runs a session's requests in order, so the delete precedes all that the next holder writes.
-        Interlocked.Exchange(ref _front, null)?.Leave(
-            this, handsOver: wasHeld && !release.IsFaulted && _client is CoordClient { Session.HasQueuedAll: true });
+        front?.Leave(
+            this,
+            handsOver: _handsOver && wasHeld && !release.IsFaulted
+                && _client is CoordClient { Session.HasQueuedAll: true });
         return release;
     }
 

@@ -9,12 +9,16 @@ internal sealed class LineFront : PathState<LineFront>
     private long _zxid;
     private HeldZnode? _holder;
     private long _handedOver;
+    private long _released;
 
     // The waiters, by the czxid of the contender that is just before each.
     private Dictionary<long, TaskCompletionSource>? _next;
 
     /// <summary>All contenders created before this zxid have left or released; 0 if nothing is known.</summary>
     public long Zxid => Volatile.Read(ref _zxid);
+
+    /// <summary>The czxid of the holder that this session has released last; 0 for none.</summary>
+    public long Released => Volatile.Read(ref _released);
 
     /// <summary>The session's holder, if it excludes all others.</summary>
     public HeldZnode? Holder
@@ -50,6 +54,9 @@ internal sealed class LineFront : PathState<LineFront>
             _next?.Remove(czxid);
         }
     }
+
+    /// <summary>A holder that still has the lock is about to delete its znode.</summary>
+    public void NoteRelease(HeldZnode holder) => Volatile.Write(ref _released, holder.FencingToken);
 
     /// <summary>A holder has released the lock, or has lost it. It no longer uses this object.</summary>
     /// <param name="holder">The holder.</param>

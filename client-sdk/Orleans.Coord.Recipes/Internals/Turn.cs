@@ -95,8 +95,8 @@ internal sealed class Turn(ICoordClient client, LookAhead ahead, CreatedZnode ow
             return true;
         }
 
-        // The end of this session also deletes its contenders, and the event for this place may come second.
-        if (!last.Changed.IsCompleted || isOfSession)
+        // The end of this session also deletes its holder, and the event for this place may come second.
+        if (!last.Changed.IsCompleted || (isOfSession && front.Released != last.Value.Czxid))
         {
             return false;
         }

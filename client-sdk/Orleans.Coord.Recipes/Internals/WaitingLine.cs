@@ -77,10 +77,7 @@ internal sealed class WaitingLine(ICoordClient client, string path, CoordLockOpt
             ExclusivePath = part == LockPart.Read ? null : path,
             ChangedSinceWait = turn.OwnChanged,
         };
-        if (HandsOver(part))
-        {
-            held.HandOverAt(LineFront.Join(client, path));
-        }
+        held.StandAt(LineFront.Join(client, path), HandsOver(part));
 
         // Waiters of ZooKeeperNetEx do not expect a write to the znode that they watch.
         if (clock.GetElapsedTime(asked) >= LongWait && ServerKnowsNames)

@@ -13,7 +13,7 @@ public static class CoordPostgresExtensions
 {
     /// <summary>
     /// Adds a <see cref="Orleans.Coord.Client.CoordDataSource"/> for locks, leader services, jobs, live configuration
-    /// and the dashboard, and two health checks. The data are in tables <c>coord_*</c>, which the first start creates.
+    /// and the dashboard, and a health check. The data are in tables <c>coord_*</c>, which the first start creates.
     /// The replicas find each other there. See <c>docs/POSTGRES.md</c>.
     /// </summary>
     /// <remarks>
@@ -46,13 +46,8 @@ public static class CoordPostgresExtensions
             throw new CoordServerException(e.Message, e);
         }
 
-        builder.Services.AddSingleton(static services =>
-            new Reachability(services.GetRequiredService<ILoggerFactory>().CreateLogger("Orleans.Coord.Silo")));
-
-        // All replicas fail these together. If that were unhealthy, a platform would restart all of them.
-        builder.Services.AddHealthChecks()
-            .AddCoordOwner("coord-database", HealthStatus.Degraded)
-            .AddCheck<Reachability>("coord-replicas", HealthStatus.Degraded);
+        // All replicas fail this together. If that were unhealthy, a platform would restart all of them.
+        builder.Services.AddHealthChecks().AddCoordOwner("coord-database", HealthStatus.Degraded);
         return builder;
     }
 
@@ -62,18 +57,14 @@ public static class CoordPostgresExtensions
     {
         var database = new Database(
             connection.Read(services.GetRequiredService<IConfiguration>()), connection.Origin,
-            options.ConfigureDataSource);
+            options.ConfigureDataSource, options.Schema);
         try
         {
             var plan = ReplicaPlan.Of(
                 options, silo.Settings, services.GetRequiredService<IHostEnvironment>(), database.Hosts);
             bool hasOwnOrleans =
                 services.GetService<IServiceProviderIsService>()?.IsService(typeof(ILocalSiloDetails)) == true;
-            var cluster = new PostgresCluster(database, plan, loggers)
-            {
-                // A developer's loopback has no firewall, and a port without the key would log each probe.
-                Reachability = plan.NeedsKey ? services.GetRequiredService<Reachability>() : null,
-            };
+            var cluster = new PostgresCluster(database, plan, loggers);
             return silo.AsGuest(cluster, plan.Name, plan.Address, plan.Port, plan.UsualPort(hasOwnOrleans));
         }
         catch

@@ -12,6 +12,12 @@ public sealed class CoordPostgresOptions
     public string? Name { get; set; }
 
     /// <summary>
+    /// The schema of the tables. By default it comes from the account's search path, and a first start is refused if
+    /// another schema has the tables already. Processes with different schemas keep apart, whatever their names are.
+    /// </summary>
+    public string? Schema { get; set; }
+
+    /// <summary>
     /// The IP address at which the other replicas reach this one. By default it is the loopback in Development, and
     /// otherwise this machine's address on the way to the database.
     /// </summary>
@@ -25,7 +31,7 @@ public sealed class CoordPostgresOptions
 
     /// <summary>
     /// The key that keeps strangers off that port, as <c>coord key new</c> makes it. By default the first replica makes
-    /// one, and keeps it in the database.
+    /// one, which is kept in the database, and changes every day.
     /// </summary>
     public string? Key { get; set; }
 
@@ -34,6 +40,12 @@ public sealed class CoordPostgresOptions
     /// is away. Default 30 s. <c>Configure&lt;CoordClientOptions&gt;</c> sets all other options of the client.
     /// </summary>
     public TimeSpan SessionTimeout { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>
+    /// Whether the replicas serve no locks after the database has gone back to an older state, until all of them were
+    /// stopped together. By default they go on by themselves, once every holder has given up its lock.
+    /// </summary>
+    public bool StopAfterLostWrites { get; set; }
 
     /// <summary>Changes how the database is reached, for instance with a provider of short-lived passwords.</summary>
     public Action<NpgsqlDataSourceBuilder>? ConfigureDataSource { get; set; }
@@ -44,4 +56,7 @@ public sealed class CoordPostgresOptions
     /// section <c>Coord</c> of the configuration.
     /// </summary>
     public IDictionary<string, string?> Settings { get; } = new Dictionary<string, string?>(SaslUserNames.Comparer);
+
+    /// <summary>An application can be rolled back across a package update for so long. Only tests change it.</summary>
+    internal TimeSpan WayBack { get; set; } = TimeSpan.FromDays(7);
 }

@@ -1,4 +1,7 @@
+using System.Data;
 using System.Data.Common;
+using System.Runtime.CompilerServices;
+using System.Text.RegularExpressions;
 using Npgsql;
 using Orleans.Coord.Grains;
 
@@ -7,30 +10,48 @@ namespace Orleans.Coord.Postgres;
 /// <summary>
 /// A silo's connections to PostgreSQL. They have a pool of their own, so the application's queries never hold them up.
 /// </summary>
-internal sealed class Database : IDisposable
+internal sealed partial class Database : IDisposable
 {
     // The warning has no code of its own, and its text depends on the server's language.
     private const string WaitForStandby = "SyncRepWaitForLSN";
 
-    private readonly NpgsqlDataSourceBuilder _builder;
-    private NpgsqlDataSource _pool;
+    // The chosen schema of each connection that has one. A search path would not do: PgBouncer refuses it at the login,
+    // and would pass a later SET on to other clients.
+    private static readonly ConditionalWeakTable<NpgsqlConnection, string> _schemas = [];
+
+    private readonly NpgsqlDataSource _source;
+    private readonly ConnectionPool _pool;
+    private readonly string? _schema;
 
     /// <param name="connectionString">The user's. It may have been written for the application's own queries.</param>
     /// <param name="origin">Where the user gave it, for messages.</param>
     /// <param name="configure">The user's changes, such as a provider of passwords.</param>
-    /// <exception cref="StartupException">This is not a connection string.</exception>
-    public Database(string? connectionString, string origin, Action<NpgsqlDataSourceBuilder>? configure = null)
+    /// <param name="schema">Where the tables are; null for the search path.</param>
+    /// <exception cref="StartupException">This is not a connection string, or not a schema.</exception>
+    public Database(
+        string? connectionString, string origin, Action<NpgsqlDataSourceBuilder>? configure = null,
+        string? schema = null)
     {
+        // PostgreSQL would cut a longer name short.
+        if (schema is not null && (string.IsNullOrWhiteSpace(schema) || schema.Any(char.IsControl)
+            || System.Text.Encoding.UTF8.GetByteCount(schema) > 63))
+        {
+            throw new StartupException(
+                $"CoordPostgresOptions.Schema is '{schema}'; it must be the name of a schema, of 1 to 63 bytes.");
+        }
+
+        _schema = schema;
         try
         {
-            _builder = new NpgsqlDataSourceBuilder(connectionString);
-            NpgsqlConnectionStringBuilder parts = _builder.ConnectionStringBuilder;
+            var builder = new NpgsqlDataSourceBuilder(connectionString);
+            NpgsqlConnectionStringBuilder parts = builder.ConnectionStringBuilder;
             Hosts = parts.Host?.Split(',') ?? throw new ArgumentException("It names no Host.");
-            Name = $"{parts.Host}:{parts.Port}/{parts.Database ?? parts.Username}/{parts.SearchPath}".TrimEnd('/');
+            Name = $"{parts.Host}:{parts.Port}/{parts.Database ?? parts.Username}/{schema ?? parts.SearchPath}"
+                .TrimEnd('/');
             Tune(parts);
-            _builder.UsePhysicalConnectionInitializer(static _ => { }, RecordTable.PrepareAsync);
-            configure?.Invoke(_builder);
-            _pool = _builder.Build();
+            configure?.Invoke(builder);
+            _source = builder.Build();
+            _pool = new ConnectionPool(OpenForPoolAsync, TimeSpan.FromSeconds(parts.Timeout));
         }
         catch (ArgumentException e)
         {
@@ -48,10 +69,22 @@ internal sealed class Database : IDisposable
     /// <summary>The hosts of the connection string. Each may have a port.</summary>
     public string[] Hosts { get; }
 
+    [GeneratedRegex(@"(?<![\w'.])coord_(?:cluster|silo|record|message)\b")]
+    private static partial Regex TableName { get; }
+
+    /// <summary>The schema that the user has chosen for a connection's database; null for none.</summary>
+    public static string? SchemaOf(NpgsqlConnection connection) =>
+        _schemas.TryGetValue(connection, out string? schema) ? schema : null;
+
+    /// <summary>A statement in which our tables have their chosen schema. Names in quotes stay as they are.</summary>
+    public static string Qualified(NpgsqlConnection connection, string text) => SchemaOf(connection) is { } schema
+        ? TableName.Replace(text, table => $"{Schemas.Quoted(schema)}.{table.Value}")
+        : text;
+
     /// <summary>A statement with its values for $1, $2 and so on.</summary>
     public static NpgsqlCommand Command(NpgsqlConnection connection, string text, params object[] values)
     {
-        var command = new NpgsqlCommand(text, connection);
+        var command = new NpgsqlCommand(Qualified(connection, text), connection);
         Array.ForEach(values, value => command.Parameters.Add(new NpgsqlParameter { Value = value }));
         return command;
     }
@@ -67,34 +100,64 @@ internal sealed class Database : IDisposable
     public static PostgresException AtStandby() => new(
         "the connection leads to a standby", "ERROR", "ERROR", PostgresErrorCodes.ReadOnlySqlTransaction);
 
+    /// <summary>
+    /// Whether a connection has a session of its own. A pooler may give each transaction to another one.
+    /// </summary>
+    public static async Task<bool> IsDirectAsync(NpgsqlConnection connection) =>
+        // A pooler shows itself by announcing a process id of its own.
+        await AskAsync(connection, "SELECT pg_backend_pid()") is int id && id == connection.ProcessID;
+
+    /// <summary>Opens a connection outside the pool, for a caller that keeps it.</summary>
+    public async Task<NpgsqlConnection> OpenApartAsync(CancellationToken cancelled)
+    {
+        try
+        {
+            NpgsqlConnection connection = await _source.OpenConnectionAsync(cancelled);
+            if (_schema is not null)
+            {
+                _schemas.Add(connection, _schema);
+            }
+
+            return connection;
+        }
+        catch (ObjectDisposedException e)
+        {
+            throw new NpgsqlException("the pool is closed", new IOException(e.Message));
+        }
+    }
+
     /// <summary>Runs work on a connection of the pool.</summary>
     /// <exception cref="IOException">It has committed something that a fail-over would lose.</exception>
     public async Task<T> RunAsync<T>(Func<NpgsqlConnection, Task<T>> work)
     {
         CoordCalls.LeaveTrace();
-        NpgsqlDataSource pool = Volatile.Read(ref _pool);
+        NpgsqlConnection connection = await _pool.RentAsync();
+
+        // If somebody cancels the wait for the synchronous standby, PostgreSQL reports success and only warns.
+        bool lacksStandby = false;
+        connection.Notice += Note;
         try
         {
-            await using NpgsqlConnection connection = await pool.OpenConnectionAsync();
-            // If somebody cancels the wait for the synchronous standby, PostgreSQL reports success and only warns.
-            bool lacksStandby = false;
-            connection.Notice += (_, said) => lacksStandby |= said.Notice.Routine == WaitForStandby;
             T result = await work(connection);
             return lacksStandby
                 ? throw new IOException("somebody has cancelled the wait for the synchronous standby")
                 : result;
         }
-        catch (DbException e) when (e.SqlState == PostgresErrorCodes.ReadOnlySqlTransaction)
+        catch (DbException e) when (e.SqlState == PostgresErrorCodes.ReadOnlySqlTransaction
+            || (connection.State != ConnectionState.Open && e.InnerException is not TimeoutException))
         {
-            // After a fail-over, the pool's other connections lead to that standby too. New ones reach the primary.
-            NpgsqlDataSource next = _builder.Build();
-            (Interlocked.CompareExchange(ref _pool, next, pool) == pool ? pool : next).Dispose();
+            // After a fail-over or a restart, the other connections have the same fate. New ones reach the primary.
+            _pool.Clear();
+            (_source as NpgsqlMultiHostDataSource)?.ClearDatabaseStates();
             throw;
         }
-        catch (ObjectDisposedException e)
+        finally
         {
-            throw new NpgsqlException("the pool has just been replaced", new IOException(e.Message));
+            connection.Notice -= Note;
+            _pool.Return(connection);
         }
+
+        void Note(object? sender, NpgsqlNoticeEventArgs said) => lacksStandby |= said.Notice.Routine == WaitForStandby;
     }
 
     /// <summary>Runs work of a silo's start.</summary>
@@ -112,20 +175,25 @@ internal sealed class Database : IDisposable
     }
 
     /// <summary>The end of a start, unless <see cref="DatabaseWait"/> finds that the cause will pass.</summary>
-    public StartupException Unusable(DbException cause) =>
-        new($"The database {Name} cannot be used: {(cause.InnerException ?? cause).Message}", cause);
+    public StartupException Unusable(DbException cause) => new(
+        cause.SqlState == PostgresErrorCodes.InvalidCatalogName
+            ? $"The database {Name} does not exist. Create it first. If Entity Framework does that, call Migrate or "
+                + "EnsureCreated before Run and before the first lock, and not in a hosted service."
+            : $"The database {Name} cannot be used: {(cause.InnerException ?? cause).Message}",
+        cause);
 
-    public void Dispose() => _pool.Dispose();
+    public void Dispose()
+    {
+        _pool.Dispose();
+        _source.Dispose();
+    }
 
     private static void Tune(NpgsqlConnectionStringBuilder parts)
     {
         parts.ApplicationName = "coord";
 
-        // The owner's pulse and the table of silos often need a connection at the same moment. If the pool shrank to
-        // one, an idle replica would connect anew three times a minute.
-        (parts.Pooling, parts.MinPoolSize, parts.MaxPoolSize) = (true, 2, 16);
-        (parts.ConnectionIdleLifetime, parts.ConnectionPruningInterval) = (20, 10);
-        parts.Enlist = false;
+        // ConnectionPool keeps the connections.
+        (parts.Pooling, parts.Enlist) = (false, false);
 
         // By its keyword, because Npgsql 11 has no such property any more.
         if (parts.ContainsKey("Multiplexing"))
@@ -146,5 +214,20 @@ internal sealed class Database : IDisposable
         // With these two, Npgsql uses what RecordTable has prepared, and prepares nothing by itself.
         (parts.MaxAutoPrepare, parts.AutoPrepareMinUsages) = (1, int.MaxValue);
         parts.TargetSessionAttributes = parts.Host!.Contains(',') ? "primary" : null;
+    }
+
+    private async Task<NpgsqlConnection> OpenForPoolAsync()
+    {
+        NpgsqlConnection connection = await OpenApartAsync(CancellationToken.None);
+        try
+        {
+            await RecordTable.PrepareAsync(connection);
+            return connection;
+        }
+        catch
+        {
+            await connection.DisposeAsync();
+            throw;
+        }
     }
 }

@@ -13,6 +13,14 @@ internal static partial class DatabaseWait
     // Npgsql has no name for this code.
     private const string IdleInTransaction = "25P03";
 
+    // PgBouncer gives all its errors one code, a wrong password too. With these words it says that its server is away.
+    private static readonly string[] _poolerWaits =
+    [
+        "server login has been failing", "cannot connect to server", "server conn crashed", "_timeout",
+        "no more connections allowed", "server DNS lookup failed", "connect failed", "does not allow connections",
+        "is disabled",
+    ];
+
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
     /// <summary>Repeats work that needs the database until the database answers.</summary>
@@ -47,6 +55,8 @@ internal static partial class DatabaseWait
     // A start that was too slow for its turn takes another.
     private static bool IsAway(Exception cause) => cause is DbException { IsTransient: true } or TimeoutException
         or DbException { SqlState: PostgresErrorCodes.ReadOnlySqlTransaction or IdleInTransaction }
+        || (cause is PostgresException { SqlState: PostgresErrorCodes.ProtocolViolation } pooler
+            && _poolerWaits.Any(words => pooler.MessageText.Contains(words, StringComparison.Ordinal)))
         || (cause is NpgsqlException && cause.Message.StartsWith("No suitable host", StringComparison.Ordinal));
 
     private static IEnumerable<Exception> Causes(Exception? exception)

@@ -134,6 +134,12 @@ internal sealed class MembershipTable(Database database, string cluster) : IMemb
     private async Task<(SiloRow[] Rows, TableVersion Version)> ReadAllAsync()
     {
         (SiloRow[] rows, TableVersion version) = await ReadAsync(MembershipStatements.ReadAll, []);
+        if (rows.Length == 0)
+        {
+            // A test suite may have emptied all tables. Without the cluster's row, no silo could join or leave.
+            await InitializeMembershipTable(tryInitTableVersion: true);
+        }
+
         return (_rows = rows, version);
     }
 
@@ -166,7 +172,8 @@ internal sealed class MembershipTable(Database database, string cluster) : IMemb
 
     private NpgsqlCommand Command(NpgsqlConnection connection, string statement, NpgsqlParameter[] values)
     {
-        var command = new NpgsqlCommand(statement, connection) { Parameters = { new("DeploymentId", cluster) } };
+        NpgsqlCommand command = Database.Command(connection, statement);
+        command.Parameters.Add(new("DeploymentId", cluster));
         command.Parameters.AddRange(values);
         return command;
     }

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Npgsql;
@@ -7,7 +8,6 @@ using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Server.Owner;
-using Orleans.Coord.Tcp;
 using Orleans.Storage;
 
 namespace Orleans.Coord.Postgres;
@@ -26,7 +26,7 @@ internal sealed class PostgresCluster : IClusterDatabase, IDisposable
     private readonly Neighbours _neighbours;
     private volatile SiloLabel _label;
     private volatile RowKeeper? _keeper;
-    private volatile OrleansTls? _tls;
+    private volatile StoredKey? _storedKey;
 
     /// <param name="database">It is disposed with this object.</param>
     /// <param name="plan">This process's silo.</param>
@@ -41,9 +41,6 @@ internal sealed class PostgresCluster : IClusterDatabase, IDisposable
 
     public string Name => _database.Name;
 
-    /// <summary>Watches the way to the other replicas; null for none.</summary>
-    public Reachability? Reachability { get; init; }
-
     /// <summary>The program's, for checked settings that name a database.</summary>
     /// <exception cref="StartupException">The setting is not a connection string.</exception>
     public static PostgresCluster Of(CoordSettings settings, ILoggerFactory loggers) =>
@@ -55,8 +52,7 @@ internal sealed class PostgresCluster : IClusterDatabase, IDisposable
 
     public async Task PrepareAsync(CancellationToken cancelled)
     {
-        EnsembleKey? key = await _database.StartAsync(PrepareTablesAsync);
-        _tls = key is null ? null : new OrleansTls(key.Certificates);
+        _storedKey = await _database.StartAsync(PrepareTablesAsync);
         try
         {
             await _neighbours.MakeRoomAsync(cancelled);
@@ -86,9 +82,24 @@ internal sealed class PostgresCluster : IClusterDatabase, IDisposable
             .AddSingleton<ILifecycleParticipant<ISiloLifecycle>>(static all => all.GetRequiredService<RowKeeper>())
             .AddSingleton<SparesSilo>(static all => all.GetRequiredService<RowKeeper>().Spares);
 
+        silo.Services.AddSingleton(new StoreRules
+        {
+            WritesPerPlace = RecordTable.WritesPerRow,
+            GoesOnAfterLoss = _plan.GoesOnAfterLoss,
+            WayBack = _plan.WayBack,
+            AfterWayBack = () => _storedKey?.ChangeIfDueAsync() ?? Task.CompletedTask,
+        });
+
+        // Nothing here is placed by load, and each message through the database costs it some transactions.
+        silo.Configure<DeploymentLoadPublisherOptions>(
+            static load => load.DeploymentLoadPublisherRefreshTime = TimeSpan.FromMinutes(5));
+
         // Orleans runs these when it opens the port. The key has been read by then.
-        OrleansConnections.Add(silo.Services, OrleansLink.FromSilos, port => _tls?.Accept(port));
-        OrleansConnections.Add(silo.Services, OrleansLink.ToSilos, connection => _tls?.Dial(connection));
+        OrleansConnections.Add(silo.Services, OrleansLink.FromSilos, port => WithKey(port)?.Accept(port));
+        OrleansConnections.Add(silo.Services, OrleansLink.ToSilos, connection => WithKey(connection)?.Dial(connection));
+        SiloTunnels.Add(
+            silo.Services, _database, _plan.Name,
+            (all, connection) => (WithKey(connection) ?? all.GetService<OrleansTls>())?.Dial(connection), _logger);
     }
 
     public Task<DateTimeOffset> ReadClockAsync() => _database.RunAsync(static async connection => new DateTimeOffset(
@@ -113,16 +124,24 @@ internal sealed class PostgresCluster : IClusterDatabase, IDisposable
         silo.GetRequiredService<OrleansEnd>(), _logger)
     {
         Label = () => _label,
-        Watch = Reachability is { } reachability ? reachability.ProbeAsync : null,
     };
 
-    // Returns the key for the port; null if it has none, or if the program's settings protect it.
-    private async Task<EnsembleKey?> PrepareTablesAsync(NpgsqlConnection connection)
+    // Returns null if the port has no key, or if the program's settings protect it.
+    private OrleansTls? WithKey(IConnectionBuilder connections)
+    {
+        StoredKey? stored = _storedKey;
+        stored?.ReadFirst(connections);
+        return (stored?.Certificates ?? _plan.Key?.Certificates) is { } certificates ? new(certificates) : null;
+    }
+
+    // Returns the key for the port, if that comes from the database.
+    private async Task<StoredKey?> PrepareTablesAsync(NpgsqlConnection connection)
     {
         await using NpgsqlTransaction turn = await Tables.TakeTurnAsync(connection);
         if (!_plan.IsProgram)
         {
-            await Tables.CreateAsync(connection);
+            await Schemas.RefuseSecondAsync(connection, _plan.Name, _logger);
+            await Tables.CreateAsync(connection, _logger);
         }
         else if (!await Tables.ExistAsync(connection))
         {
@@ -134,9 +153,9 @@ internal sealed class PostgresCluster : IClusterDatabase, IDisposable
 
         await Tables.CheckAsync(connection, _plan.Name, _plan.IsTemporary);
         await Tables.EnterAsync(connection, _plan.Name, _plan.IsNameChosen);
-        EnsembleKey? key = _plan is { NeedsKey: true, Key: null }
-            ? EnsembleKey.Parse(await Tables.KeyAsync(connection, _plan.Name))
-            : _plan.Key;
+        StoredKey? key = _plan is { NeedsKey: true, Key: null }
+            ? await StoredKey.OpenAsync(_database, connection, _plan.Name)
+            : null;
         await turn.CommitAsync();
 
         // This connection may be older than the tables.

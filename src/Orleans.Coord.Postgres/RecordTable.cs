@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Security.Cryptography;
 using Npgsql;
 using Orleans.Coord.Grains.Owner;
 using Orleans.Storage;
@@ -13,6 +14,12 @@ namespace Orleans.Coord.Postgres;
 /// <param name="serviceId">Whose records they are.</param>
 internal sealed class RecordTable(Database database, string serviceId) : IGrainStorage
 {
+    /// <summary>
+    /// After so many commits the head moves to a new row. While any transaction is open, each commit passes over all
+    /// earlier versions of its row. These take a tenth of a millisecond.
+    /// </summary>
+    public const int WritesPerRow = 1000;
+
     private const string Row = "service_id = $1 AND state_name = 'coord.record' AND n0 = 0 AND n1 = $2 AND key = $3";
 
     // Whatever the server's settings are, the commit is durable, and Database.RunAsync gets its warning.
@@ -25,7 +32,7 @@ internal sealed class RecordTable(Database database, string serviceId) : IGrainS
 
     private const string Insert =
         "INSERT INTO coord_record (service_id, state_name, n0, n1, key, payload, version) "
-        + $"SELECT $1, 'coord.record', 0, $2, $3, $4, 1 WHERE {Durably} ON CONFLICT DO NOTHING";
+        + $"SELECT $1, 'coord.record', 0, $2, $3, $4, $5 WHERE {Durably} ON CONFLICT DO NOTHING";
 
     private const string Update =
         $"UPDATE coord_record SET payload = $4, version = $6, modified = now() WHERE {Row} AND version = $5 "
@@ -36,10 +43,8 @@ internal sealed class RecordTable(Database database, string serviceId) : IGrainS
     /// <summary>Plans the statement of each commit once for a connection. That takes longer than to run it.</summary>
     public static async Task PrepareAsync(NpgsqlConnection connection)
     {
-        // A pooler may give each statement to another session, which does not know what was prepared. It shows itself
-        // by announcing a process id of its own.
-        const string Process = "SELECT pg_backend_pid() WHERE to_regclass('coord_record') IS NOT NULL";
-        if (await Database.AskAsync(connection, Process) is not int id || id != connection.ProcessID)
+        // Behind a pooler, the next statement may go to a session that does not know what was prepared.
+        if (!await Database.IsDirectAsync(connection) || !await Tables.ExistAsync(connection))
         {
             return;
         }
@@ -72,9 +77,9 @@ internal sealed class RecordTable(Database database, string serviceId) : IGrainS
     {
         byte[] payload = ((RecordState)(object)grainState.State!).Bytes;
         int? known = grainState.ETag is { } etag ? int.Parse(etag, CultureInfo.InvariantCulture) : null;
-        int next = known is null or int.MaxValue ? 1 : known.Value + 1;
+        int next = NewVersion(known);
         await (known is null
-            ? ChangeAsync(Insert, grainId, payload)
+            ? ChangeAsync(Insert, grainId, payload, next)
             : ChangeAsync(Update, grainId, payload, known.Value, next));
         (grainState.ETag, grainState.RecordExists) = (next.ToString(CultureInfo.InvariantCulture), true);
     }
@@ -83,6 +88,14 @@ internal sealed class RecordTable(Database database, string serviceId) : IGrainS
     {
         await ChangeAsync(Delete, grainId, int.Parse(grainState.ETag!, CultureInfo.InvariantCulture));
         (grainState.ETag, grainState.RecordExists) = (null!, false);
+    }
+
+    // A counter would repeat its values after the database has gone back, and so let a former owner's write in. 0.6.0
+    // counts on from whatever it finds, and half of the range that it uses stays free for that.
+    private static int NewVersion(int? known)
+    {
+        int drawn = RandomNumberGenerator.GetInt32(1, 1 << 29);
+        return drawn == known ? drawn + 1 : drawn;
     }
 
     private async Task ChangeAsync(string statement, GrainId id, params object[] values)

@@ -32,6 +32,12 @@ internal sealed record ReplicaPlan(string Name, IPAddress Address, bool IsTempor
     /// <summary>Whether it runs in Development on its loopback, and so leaves the database to others.</summary>
     public bool GivesWay { get; private init; }
 
+    /// <inheritdoc cref="Server.Owner.StoreRules.GoesOnAfterLoss"/>
+    public bool GoesOnAfterLoss { get; private init; }
+
+    /// <inheritdoc cref="Server.Owner.StoreRules.WayBack"/>
+    public TimeSpan WayBack { get; private init; }
+
     // Testcontainers starts PostgreSQL with fsync = off, and a test may choose any name for its environment.
     private static bool IsTest => AppDomain.CurrentDomain.GetAssemblies().Any(
         static loaded => loaded.GetName().Name is "Microsoft.AspNetCore.Mvc.Testing" or "Testcontainers");
@@ -62,6 +68,8 @@ internal sealed record ReplicaPlan(string Name, IPAddress Address, bool IsTempor
             Key = ParseKey(options.Key),
             NeedsKey = options.Key is not null || !givesWay,
             GivesWay = givesWay,
+            GoesOnAfterLoss = !options.StopAfterLostWrites,
+            WayBack = options.WayBack,
         };
     }
 

@@ -25,9 +25,6 @@ internal sealed partial class RowKeeper(
     /// <summary>What the row says. It may change, because the application's session does.</summary>
     public required Func<SiloLabel> Label { get; init; }
 
-    /// <summary>Gets the other silos that live, in each round.</summary>
-    public Func<SiloRow[], Task>? Watch { get; init; }
-
     private SiloRow[] Others => [.. table.Rows.Where(row => row.Lives && !row.Silo.Equals(self))];
 
     private bool IsJoining => table.Rows.Any(row => row.Silo.Equals(self) && row.Entry.Status == SiloStatus.Joining);
@@ -97,13 +94,11 @@ internal sealed partial class RowKeeper(
         {
             JoinsSlowly(logger, string.Join(", ", others.AsEnumerable()));
         }
-
-        await (Watch?.Invoke(others) ?? Task.CompletedTask);
     }
 
     [LoggerMessage(
         1305, LogLevel.Warning,
-        "This replica cannot join the others until each of them answers it: {Replicas}. Check that it can connect to "
-        + "them, and that all have the same key. In Development, a replica on the loopback has none")]
+        "This replica cannot join the others until each of them answers it: {Replicas}. Check that all have the "
+        + "same key. In Development, a replica on the loopback has none")]
     private static partial void JoinsSlowly(ILogger logger, string replicas);
 }

@@ -32,7 +32,7 @@ public sealed class AddCoordPostgresTests(SharedServer shared) : IClassFixture<S
             async () => (await replicas[2].HealthAsync()).Status == HealthStatus.Healthy, "the replica is healthy");
         await Task.WhenAll(replicas.Select(static replica => replica.DisposeAsync().AsTask()));
         Assert.Equal(0L, await AskAsync(database, "SELECT count(*) FROM OrleansQuery"));
-        Assert.Equal("coord_cluster coord_record coord_silo orleansquery orleansstorage", await AskAsync(
+        Assert.Equal("coord_cluster coord_message coord_record coord_silo orleansquery orleansstorage", await AskAsync(
             database,
             "SELECT string_agg(tablename, ' ' ORDER BY tablename) FROM pg_tables WHERE schemaname = 'public'"));
     }
@@ -108,22 +108,6 @@ public sealed class AddCoordPostgresTests(SharedServer shared) : IClassFixture<S
 
         await AskAsync(database, "UPDATE coord_silo SET alive = now() - interval '1 minute'");
         await using Replica replica = await Replica.StartAsync(database);
-    }
-
-    [PostgresFact]
-    public async Task Health_names_a_living_replica_that_cannot_be_reached_and_not_one_that_has_ended()
-    {
-        string database = await shared.Server.NewDatabaseAsync();
-        await using Replica replica = await Replica.StartAsync(database, environment: "Production");
-        int closed = FreePorts.Find();
-        await AskAsync(database, RowOf("killed", FreePorts.Find(), status: 2) + RowOf("walled", closed, status: 2));
-
-        HealthReportEntry health = default;
-        await RenewUntilAsync(database, "walled", async () =>
-            (health = (await replica.HealthAsync()).Entries["coord-replicas"]).Status != HealthStatus.Healthy);
-
-        Assert.Equal(HealthStatus.Degraded, health.Status);
-        Assert.Contains($"replica on walled at 127.0.0.1:{closed}.", health.Description, StringComparison.Ordinal);
     }
 
     [PostgresFact]

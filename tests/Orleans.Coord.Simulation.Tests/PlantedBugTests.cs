@@ -13,6 +13,7 @@ public sealed class PlantedBugTests
         { PlantedBug.PromiseEarly, 94 },
         { PlantedBug.ServeWithoutProof, 3 },
         { PlantedBug.IgnoreGaps, 3 },
+        { PlantedBug.GoOnAtOnce, 15 },
         { PlantedBug.VoteForStaleLog, 15 },
         { PlantedBug.KeepConflict, 10 },
         { PlantedBug.CommitUnmatched, 54 },

@@ -98,6 +98,50 @@ public sealed class PackedDiskTests
     }
 
     [Fact]
+    public void A_head_that_moves_often_leaves_no_records_behind_and_a_deleted_place_still_fences()
+    {
+        using RecordDisk first = ClaimMoving();
+        Put(first, "/f", 1);
+        Touch(first, 10);
+        using RecordDisk next = ClaimMoving();
+        int before = Places();
+        Touch(next, 100);
+        Assert.Equal(before + 25, Places());
+
+        for (int round = 0; round < 10; round++)
+        {
+            Assert.Equal(before + 25, Places());
+            next.DeleteLeftPlaces();
+        }
+
+        Assert.Equal(before, Places());
+        Assert.Equal(DiskError.TakenOver, Assert.Throws<DiskException>(() => first.Touch()).Error);
+        using RecordDisk last = Claim();
+        Assert.True(Holds(last, "/f", 1));
+
+        int Places() => _records.Blocks.Count(name => name.StartsWith("head-", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void An_owner_that_stands_still_in_a_move_cannot_send_readers_to_a_deleted_place()
+    {
+        using RecordDisk first = ClaimMoving();
+        Put(first, "/f", 1);
+        Touch(first, 10);
+        _records.BeforeHead = () =>
+        {
+            _records.BeforeHead = null;
+            using RecordDisk next = ClaimMoving();
+            Touch(next, 20);
+            Enumerable.Range(0, 10).ToList().ForEach(_ => next.DeleteLeftPlaces());
+        };
+
+        Assert.Equal(DiskError.TakenOver, Assert.Throws<DiskException>(() => Touch(first, 4)).Error);
+        using RecordDisk last = Claim();
+        Assert.True(Holds(last, "/f", 1));
+    }
+
+    [Fact]
     public void A_head_whose_version_runs_out_moves_and_still_fences()
     {
         using RecordDisk first = Claim();
@@ -156,6 +200,27 @@ public sealed class PackedDiskTests
     {
         byte[] content = new byte[5 * disk.BlockBytes];
         return disk.Open(path).Read(0, content) == content.Length && !content.AsSpan().ContainsAnyExcept(fill);
+    }
+
+    private static void Touch(RecordDisk disk, int times)
+    {
+        for (; times > 0; times--)
+        {
+            disk.Touch();
+        }
+    }
+
+    private RecordDisk ClaimMoving()
+    {
+        var disk = new RecordDisk(_records, "a test")
+        {
+            BlockBytes = 4 << 10,
+            MaxPatchBytes = 2 << 10,
+            DeletesByItself = false,
+            WritesPerPlace = 4,
+        };
+        Assert.True(disk.TryClaim(MovingHead.Read(_records)));
+        return disk;
     }
 
     private RecordDisk Claim()

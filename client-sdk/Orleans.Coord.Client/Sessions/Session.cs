@@ -151,6 +151,9 @@ internal sealed partial class Session
         return request.Task;
     }
 
+    /// <summary>Completes when the session has ended, and its holders' tokens have run their callbacks.</summary>
+    public Task WhenHoldersToldAsync() => _holdersTold.Task.Unwrap();
+
     /// <summary>Ends the session as expired.</summary>
     /// <param name="reason">Why.</param>
     /// <param name="isUnclosed">Whether the session may still be alive on a server. If so, the client closes it there

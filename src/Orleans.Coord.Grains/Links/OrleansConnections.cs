@@ -38,6 +38,29 @@ internal static class OrleansConnections
     public static void AddLast(IServiceCollection services, OrleansLink link, Action<IConnectionBuilder> layer) =>
         services.PostConfigure(Adding(link, layer));
 
+    /// <summary>
+    /// Replaces what opens the silo's sockets, and what accepts them. Each replacement gets the original.
+    /// </summary>
+    public static void WrapSockets(
+        IServiceCollection services, Func<IServiceProvider, IConnectionFactory, IConnectionFactory> dialler,
+        Func<IServiceProvider, IConnectionListenerFactory, IConnectionListenerFactory> listeners)
+    {
+        Wrap(services, dialler);
+        Wrap(services, listeners);
+    }
+
+    // Orleans keeps the keys of these services to itself, but their descriptors have them.
+    private static void Wrap<T>(IServiceCollection services, Func<IServiceProvider, T, T> wrap)
+        where T : class
+    {
+        foreach (ServiceDescriptor own in services.Where(static one => one.ServiceType == typeof(T)).ToArray())
+        {
+            services.Remove(own);
+            services.AddKeyedSingleton(
+                own.ServiceKey, (all, key) => wrap(all, (T)own.KeyedImplementationFactory!(all, key)));
+        }
+    }
+
     private static Action<SiloConnectionOptions> Adding(OrleansLink link, Action<IConnectionBuilder> layer) =>
         link switch
         {

@@ -27,6 +27,9 @@ internal sealed class SiloConnections
 
     // Longer than the period of our probes of the membership, which then spare the pings.
     private static readonly TimeSpan _quiet = TimeSpan.FromSeconds(2.5);
+
+    // The same for Orleans' default probes. On a detour, each ping costs the database.
+    private static readonly TimeSpan _quietOnDetour = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan _step = TimeSpan.FromSeconds(0.5);
     private static readonly TimeSpan _pingEvery = TimeSpan.FromMilliseconds(100);
 
@@ -100,13 +103,14 @@ internal sealed class SiloConnections
         ConnectionContext connection, HeardTransport transport, IServiceProvider services, CancellationToken ended)
     {
         (long heard, TimeSpan silence) = (0, default);
+        TimeSpan quiet = services.GetService<IDetour>()?.Carries(connection) == true ? _quietOnDetour : _quiet;
         while (true)
         {
             await Task.Delay(Beat.Until(_step), ended);
             long reads = transport.Reads;
             (heard, silence) = (reads, reads == heard ? silence + _step : default);
             // Orleans does not use a connection before the other side has introduced itself.
-            if (heard == 0 || silence < _quiet || !IsActive(services))
+            if (heard == 0 || silence < quiet || !IsActive(services))
             {
                 continue;
             }
@@ -142,8 +146,7 @@ internal sealed class SiloConnections
             return false;
         }
 
-        while (!Liveness.MayClose(await Task.WhenAll(
-            peers.Select(static silo => SiloPort.ProbeAsync(silo.Endpoint, _staysOpen, hangsUp: true)))))
+        while (!Liveness.MayClose(await Task.WhenAll(peers.Select(silo => ProbeAsync(silo.Endpoint, services)))))
         {
             await Task.Delay(_step, ended);
             // A silo that is declared dead meanwhile will never react.
@@ -157,6 +160,15 @@ internal sealed class SiloConnections
 
         await Task.Delay(_grace, ended);
         return isSilent();
+    }
+
+    // A firewall may have closed the port since. The next connection then takes the detour.
+    private static async Task<Signs> ProbeAsync(IPEndPoint silo, IServiceProvider services)
+    {
+        Task<Signs> port = SiloPort.ProbeAsync(silo, _staysOpen, hangsUp: true);
+        return services.GetService<IDetour>() is { } detour && await detour.AnswersAsync(silo)
+            ? Signs.PortReacts
+            : await port;
     }
 
     private async Task CheckAsync(ConnectionContext closed, IServiceProvider services) =>

@@ -26,6 +26,13 @@ internal static class FirstZxids
     public static long After(long highest, DateTimeOffset now, long margin = Leap) =>
         highest >= OfClock && highest < At(now) ? At(now) : Math.Max(At(now), highest + margin);
 
+    /// <summary>The zxid to which the new owner of a log in a store leaps.</summary>
+    /// <param name="stored">The highest zxid in the log.</param>
+    /// <param name="remembered">The highest that a silo has heard of. It was some writes old even then.</param>
+    /// <param name="now">The log's time.</param>
+    public static long OfOwner(long stored, long remembered, DateTimeOffset now) =>
+        After(remembered > stored ? remembered + StoreLeap : stored, now, StoreLeap);
+
     /// <summary>The zxid that stands for a time.</summary>
     public static long At(DateTimeOffset time) => time.ToUnixTimeMilliseconds() * 1000;
 }

@@ -47,10 +47,14 @@ internal readonly record struct OwnershipStep(OwnershipAction Action, int AfterM
 /// <summary>
 /// Decides when a silo takes over a log in grain storage. The host begins with <see cref="First"/>, does one step
 /// at a time, and tells how it went. Safety does not depend on these times: the head's etag fences a former owner. They
-/// only keep a living owner in place, and replace a dead one while the clients still trust their sessions.
+/// only keep a living owner in place, and replace a dead one while the clients still trust their sessions. The one
+/// exception is a store that has gone back: it has forgotten holders, and only time makes sure that they have given up.
 /// </summary>
 /// <param name="own">This silo, with the highest feature level that it can run.</param>
-internal sealed class Ownership(OwnerNote own)
+/// <param name="longestSessionMs">
+/// With the longest session time-out, the silo goes on from a store that has gone back. With null, it refuses.
+/// </param>
+internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
 {
     /// <summary>An owner writes the head at least this often, from its claim on.</summary>
     public const int PulseMs = 1000;
@@ -60,6 +64,12 @@ internal sealed class Ownership(OwnerNote own)
 
     /// <summary>A head that is unchanged for so long has no owner.</summary>
     public const int PatienceMs = 2 * PulseMs;
+
+    /// <summary>The pause between two reads of the head that stand in for probes.</summary>
+    public const int GlanceMs = PatienceMs;
+
+    // Only a probe tells the owner's time, its zxid, and whether its tree is full.
+    private const int GlancesPerProbe = 15;
 
     private const int WatchMs = 200;
 
@@ -88,6 +98,9 @@ internal sealed class Ownership(OwnerNote own)
     private int _failures;
     private bool _hasAsked;
     private bool _isUnsure;
+    private int _glancesLeft;
+    private Loss? _loss;
+    private HeadMark? _toldAt;
 
     /// <summary>A new silo learns at once what the others remember, because they may be the next to stop.</summary>
     public static OwnershipStep First => new(OwnershipAction.Ask);
@@ -102,17 +115,31 @@ internal sealed class Ownership(OwnerNote own)
     public LogMemory Memory { get; private set; } = LogMemory.None;
 
     /// <summary>
+    /// Whether messages to the owner pass through the store. A probe then costs several times as much as a read of the
+    /// head, and a head that changes tells as much.
+    /// </summary>
+    public bool IsOwnerFar { get; set; }
+
+    /// <summary>
+    /// Whether the head is older than what the silos remember. Its claim must exceed <see cref="LogMemory.Ceiling"/>.
+    /// </summary>
+    public bool HasGoneBack => _loss is not null;
+
+    /// <summary>Whether the claim ends all sessions of the log, because no client can trust one any more.</summary>
+    public bool EndsSessions { get; private set; }
+
+    /// <summary>
     /// Whether the head is sure to have its owner's last write. A running silo must have seen that owner serve, and the
     /// owner must not have crashed, because a store that fails with it may lose writes that only the owner knew of.
     /// Whoever claims another head must raise the zxid to the clock before it serves.
     /// </summary>
     public bool IsHeadKnown =>
-        Head?.Mark.Epoch == Memory.ServedEpoch && (Head.Note.IsReleased || Head.Note.Silo == own.Silo);
+        !HasGoneBack && Head?.Mark.Epoch == Memory.ServedEpoch && (Head.Note.IsReleased || Head.Note.Silo == own.Silo);
 
     /// <summary>
     /// What this silo writes when it claims. The level stays, so that older silos can serve again after a newer one.
     /// </summary>
-    public OwnerNote Claim => own with { Level = Head?.Note.Level ?? own.Level };
+    public OwnerNote Claim => own with { Level = Head?.Note.Level ?? own.Level, Upgrade = Head?.Note.Upgrade };
 
     /// <summary>The store has answered a read.</summary>
     /// <param name="nowMs">The time of the answer.</param>
@@ -124,7 +151,17 @@ internal sealed class Ownership(OwnerNote own)
         if (mark.IsBefore(Memory.Newest))
         {
             (State, _watched) = (OwnershipState.RolledBack, null);
-            return new(OwnershipAction.Read, PulseMs);
+            return longestSessionMs is int waitMs
+                ? AwaitHolders(nowMs, head, waitMs)
+                : new(OwnershipAction.Read, PulseMs);
+        }
+
+        (_loss, EndsSessions) = (null, false);
+        if (State == OwnershipState.Following && head is { Note.IsReleased: false } && mark.Epoch == Head?.Mark.Epoch
+            && mark != Memory.Newest)
+        {
+            (Head, Memory) = (head, Memory with { Newest = mark });
+            return Follow();
         }
 
         bool hasChanged = mark != _watched;
@@ -160,12 +197,19 @@ internal sealed class Ownership(OwnerNote own)
             : new(OwnershipAction.Read, isStrange ? MostCreditMs : WatchMs);
     }
 
+    /// <summary>
+    /// This process had every holder when the log was at this head, and has told them that their sessions are over. If
+    /// nobody remembers a later head, there is nobody to wait for.
+    /// </summary>
+    public void HoldersTold(HeadMark last) => _toldAt = last;
+
     /// <summary>The store has not answered. The watch begins again, so that the owner gets its time too.</summary>
     public OwnershipStep ReadFailed()
     {
         (State, _watched) = (OwnershipState.Watching, null);
         // The owner may reach the store, although this silo does not.
-        return Head is { Note.IsReleased: false } head && head.Note.Cluster == own.Cluster && head.Note.Silo != own.Silo
+        return !HasGoneBack && Head is { Note.IsReleased: false } head && head.Note.Cluster == own.Cluster
+            && head.Note.Silo != own.Silo
             ? new(OwnershipAction.Probe, ProbeMs)
             : new(OwnershipAction.Read, ProbeMs);
     }
@@ -197,8 +241,8 @@ internal sealed class Ownership(OwnerNote own)
         Memory = Memory.With(known ?? LogMemory.None);
         if (quietMs <= PulseMs + ProbeMs)
         {
-            (State, _watched) = (OwnershipState.Following, null);
-            return new(OwnershipAction.Probe, ProbeMs);
+            (State, _watched, _glancesLeft) = (OwnershipState.Following, null, GlancesPerProbe);
+            return Follow();
         }
 
         bool isFirstMiss = State == OwnershipState.Following;
@@ -211,15 +255,58 @@ internal sealed class Ownership(OwnerNote own)
     /// <param name="written">The last head that it has written; the default for none.</param>
     /// <param name="hasServed">Whether it has come as far as to serve.</param>
     /// <param name="hasFailed">Whether it could not run the log. Another silo may have more luck.</param>
-    public OwnershipStep Ended(long nowMs, HeadMark written, bool hasServed, bool hasFailed)
+    /// <param name="zxid">The highest zxid that it is known to have reached.</param>
+    public OwnershipStep Ended(long nowMs, HeadMark written, bool hasServed, bool hasFailed, long zxid)
     {
-        Memory = Memory.With(new(written, hasServed ? written.Epoch : 0));
+        Memory = Memory.With(new(written, hasServed ? written.Epoch : 0, zxid));
+        _loss = written == default ? _loss : null;
         _failures = Math.Min(nowMs - _readAtMs > ForgivenAfterMs ? 0 : _failures, MostDoublings) + (hasFailed ? 1 : 0);
         _notBeforeMs = hasFailed ? nowMs + (WatchMs << _failures) : _notBeforeMs;
         (State, _watched) = (OwnershipState.Watching, null);
 
         // Another silo is about to make the first head.
         return new(OwnershipAction.Read, Head is null && written == default ? WatchMs : 0);
+    }
+
+    private OwnershipStep Follow() =>
+        IsOwnerFar && _glancesLeft-- > 0 ? new(OwnershipAction.Read, GlanceMs) : new(OwnershipAction.Probe, ProbeMs);
+
+    // An owner answers a ping only after a write of the head. So each holder has given up a session's time-out after
+    // the last such write. If this store is a copy, the original's owner may still write, and the wait begins anew
+    // whenever a silo tells of that.
+    private OwnershipStep AwaitHolders(long nowMs, SeenHead? head, int waitMs)
+    {
+        HeadMark mark = head?.Mark ?? default;
+        Loss loss = _loss ?? new(Memory.Newest, nowMs, mark, nowMs);
+        if (Memory.Newest != loss.Remembered && Memory.Newest.Sequence > mark.Sequence)
+        {
+            // That owner may write once more before it ends, and no silo may be left to tell.
+            loss = loss with { Remembered = Memory.Newest, WrittenMs = nowMs + PatienceMs };
+        }
+
+        if (mark != loss.Found)
+        {
+            // A silo that remembered nothing has claimed this store, and may have holders of its own.
+            loss = loss with { Found = mark, FoundMs = nowMs };
+        }
+
+        // The question counts from the read before it, because this process may have stood still since.
+        long askedMs = _loss is not null && _hasAsked ? _readAtMs : long.MinValue;
+        bool isTold = _toldAt == Memory.Newest && (head is null || head.Note.Silo == own.Silo);
+        (_loss, Head, _readAtMs, _hasAsked) = (loss, head, nowMs, false);
+        if (!isTold && askedMs < loss.WrittenMs + waitMs)
+        {
+            return new(OwnershipAction.Ask, PulseMs);
+        }
+
+        if (Claim.Level > own.Level || nowMs < _notBeforeMs)
+        {
+            State = Claim.Level > own.Level ? OwnershipState.TooOld : State;
+            return new(OwnershipAction.Ask, WatchMs);
+        }
+
+        (State, EndsSessions) = (OwnershipState.Owning, isTold || nowMs >= loss.FoundMs + waitMs);
+        return new(OwnershipAction.Claim);
     }
 
     private int PatienceFor(OwnerNote? owner, bool isYoungest) => owner switch
@@ -232,4 +319,10 @@ internal sealed class Ownership(OwnerNote own)
         _ when owner.Silo == own.Silo => 0,
         _ => PatienceMs,
     };
+
+    /// <param name="Remembered">The newest head that a silo remembers.</param>
+    /// <param name="WrittenMs">No owner is known to have written such a head after this time.</param>
+    /// <param name="Found">The head that the store has instead.</param>
+    /// <param name="FoundMs">Since when it has that one.</param>
+    private sealed record Loss(HeadMark Remembered, long WrittenMs, HeadMark Found, long FoundMs);
 }

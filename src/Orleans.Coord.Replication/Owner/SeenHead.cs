@@ -23,20 +23,28 @@ internal sealed record OwnerNote(string Silo, string Cluster, byte Level, bool I
 {
     private const string Released = "released";
 
+    /// <summary>
+    /// Since when no older silo has been seen; null while there is one. An owner of 0.6.0 writes its note without this,
+    /// and so begins the count anew.
+    /// </summary>
+    public Upgrade? Upgrade { get; init; }
+
     /// <summary>Reads a note; null if it is something else. A later release may add words at the end.</summary>
-    public static OwnerNote? Parse(string text) => text.Split(' ') is [var silo, var cluster, var level, var state, ..]
+    public static OwnerNote? Parse(string text) =>
+        text.Split(' ') is [var silo, var cluster, var level, var state, .. var rest]
         && byte.TryParse(level, out byte number)
-            ? new(silo, Uri.UnescapeDataString(cluster), number, state == Released)
+            ? new(silo, Uri.UnescapeDataString(cluster), number, state == Released) { Upgrade = Upgrade.Parse(rest) }
             : null;
 
     public override string ToString() =>
-        $"{Silo} {Uri.EscapeDataString(Cluster)} {Level} {(IsReleased ? Released : "owns")}";
+        $"{Silo} {Uri.EscapeDataString(Cluster)} {Level} {(IsReleased ? Released : "owns")} {Upgrade}".TrimEnd();
 }
 
 /// <summary>What a running silo remembers of the log. The store may have forgotten it.</summary>
 /// <param name="Newest">The newest head that is known to have been in the store.</param>
 /// <param name="ServedEpoch">The newest epoch whose owner is known to have served; 0 for none.</param>
-internal sealed record LogMemory(HeadMark Newest, long ServedEpoch)
+/// <param name="Zxid">The highest zxid that an owner is known to have reached.</param>
+internal sealed record LogMemory(HeadMark Newest, long ServedEpoch, long Zxid = 0)
 {
     /// <summary>That of a silo which has just started.</summary>
     public static LogMemory None { get; } = new(default, 0);
@@ -44,5 +52,12 @@ internal sealed record LogMemory(HeadMark Newest, long ServedEpoch)
     /// <summary>What two silos remember together.</summary>
     public LogMemory With(LogMemory other) => new(
         new(Math.Max(Newest.Epoch, other.Newest.Epoch), Math.Max(Newest.Sequence, other.Newest.Sequence)),
-        Math.Max(ServedEpoch, other.ServedEpoch));
+        Math.Max(ServedEpoch, other.ServedEpoch), Math.Max(Zxid, other.Zxid));
+
+    /// <summary>
+    /// What the claim of a store that has gone back must exceed. A silent silo may remember more than this one, and
+    /// would take the new head for an old one too. The clock is ahead of whatever that silo has counted.
+    /// </summary>
+    public (long Epoch, long Sequence) Ceiling(long wallMs) =>
+        (Math.Max(Newest.Epoch, wallMs), Math.Max(Newest.Sequence, wallMs * 1000));
 }

@@ -27,6 +27,7 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
     /// <summary>Protects the connections between silos.</summary>
     public void ProtectSilos(IServiceCollection services)
     {
+        services.AddSingleton(this);
         OrleansConnections.Add(services, OrleansLink.FromSilos, Accept);
         OrleansConnections.Add(services, OrleansLink.ToSilos, Dial);
     }

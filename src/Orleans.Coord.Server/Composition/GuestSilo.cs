@@ -128,7 +128,11 @@ internal sealed partial class GuestSilo : IHostedLifecycleService, ISessionOwner
 
     public void Dispose() => _end.Value.GetAwaiter().GetResult();
 
-    void ISessionOwner.Began(Session session) => Database?.NoteSession(session.SessionId);
+    void ISessionOwner.Began(Session session)
+    {
+        Running?.Grains!.Memory.Session = session;
+        Database?.NoteSession(session.SessionId);
+    }
 
     private static OwnOrleans OrleansOf(SiloComposition silo) => (OwnOrleans)silo.Grains!;
 

@@ -23,7 +23,7 @@ internal sealed class ApplicationStore(
     private const int LastingMs = 60_000;
     private const string Lasting = "This has lasted for over a minute. Check the store, and the provider's connection.";
 
-    private readonly GrainRecordStore _records = new(storage, "coord-log", serviceId, TimeSpan.FromSeconds(5));
+    private readonly GrainRecordStore _records = RecordsOf(storage, serviceId);
     private readonly Lock _noting = new();
 
     private FoundersDoor? _door;
@@ -40,6 +40,14 @@ internal sealed class ApplicationStore(
 
     /// <summary>Learns of each error that will hardly pass by itself.</summary>
     public Action<CoordServerException>? Refused { get; set; }
+
+    /// <summary>The silo that owns a log, for a caller that takes no part in it; null if none does.</summary>
+    /// <exception cref="IOException">The store refuses, or does not answer.</exception>
+    public static async Task<SiloAddress?> FindOwnerAsync(IGrainStorage storage, string serviceId) =>
+        await MovingHead.ReadAsync(RecordsOf(storage, serviceId).ReadAsync) is { } record
+        && OwnerNote.Parse(HeadRecord.Peek(record.Bytes).Owner) is { IsReleased: false } note
+            ? SiloAddress.FromParsableString(note.Silo)
+            : null;
 
     /// <summary>Reads the head record; null if there is none, and the store is fit for a new log.</summary>
     /// <exception cref="DiskException">The store refuses or is not fit, or the record is not ours.</exception>
@@ -68,7 +76,14 @@ internal sealed class ApplicationStore(
     public Task<bool> MayFoundAsync() => (_door ??= new(_records)).TryPassAsync();
 
     /// <summary>The disk for one claim.</summary>
-    public RecordDisk NewDisk(OwnerNote note) => new(_records, note.ToString(), Note) { LongestPauseMs = 250 };
+    /// <param name="note">What the claim writes.</param>
+    /// <param name="writesPerPlace">See <see cref="RecordDisk.WritesPerPlace"/>.</param>
+    public RecordDisk NewDisk(OwnerNote note, int? writesPerPlace = null) => new(_records, note.ToString(), Note)
+    {
+        LongestPauseMs = 250,
+        WritesPerPlace = writesPerPlace,
+        HeadTrustedMs = Ownership.PatienceMs,
+    };
 
     /// <summary>Reads the <see cref="FirstTree"/> of the log. It waits while the store is away.</summary>
     /// <exception cref="IOException">The store refuses, or the waiting was stopped.</exception>
@@ -107,6 +122,9 @@ internal sealed class ApplicationStore(
         _refusal = null;
         Note(null);
     }
+
+    private static GrainRecordStore RecordsOf(IGrainStorage storage, string serviceId) =>
+        new(storage, "coord-log", serviceId, TimeSpan.FromSeconds(5));
 
     private void NoteOutage(Exception error)
     {

@@ -16,8 +16,8 @@ internal sealed class OtherSilos(SiloAddress self, IServiceProvider services)
     private readonly IClusterManifestProvider _manifests = services.GetRequiredService<IClusterManifestProvider>();
     private readonly IClusterMembershipService _membership = services.GetRequiredService<IClusterMembershipService>();
 
-    // They have our grains, but have answered that they have no log.
-    private readonly ConcurrentDictionary<SiloAddress, bool> _withoutLog = [];
+    // The last answer of each. It is null from one that has our grains, but no log.
+    private readonly ConcurrentDictionary<SiloAddress, OwnerReport?> _reports = [];
 
     /// <summary>Those that are active.</summary>
     public IEnumerable<SiloAddress> Active => Where(static status => status == SiloStatus.Active);
@@ -27,42 +27,39 @@ internal sealed class OtherSilos(SiloAddress self, IServiceProvider services)
     {
         try
         {
-            if (await OwnerRoute.CallAsync(_grains, silo) is { } report)
-            {
-                return report;
-            }
+            return _reports[silo] = await OwnerRoute.CallAsync(_grains, silo);
         }
         catch (KeyNotFoundException e) when (e.Message.Contains(nameof(AddressedPlacement), StringComparison.Ordinal))
         {
             // It has the grain's class, but not the services that AddCoord registers for it.
+            return _reports[silo] = null;
         }
-
-        _withoutLog[silo] = true;
-        return null;
     }
 
     /// <summary>
-    /// The highest feature level that all of them know; 0 while one does not answer, because it may be an old one.
-    /// Orleans declares it dead in the end, if it is gone.
+    /// A report of each that is not dead, for what never changes in a silo. It is null for one that has not answered
+    /// yet. Orleans declares that one dead in the end, if it is gone.
     /// </summary>
-    public async Task<byte> CommonLevelAsync()
+    public async Task<OwnerReport?[]> IntroductionsAsync()
     {
-        Task<OwnerReport?[]> asking = Task.WhenAll(Where(static status => status != SiloStatus.Dead).Select(AskAsync));
-        await ((Task)asking).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return asking.IsCompletedSuccessfully ? (await asking).Min(static report => report?.Level) ?? byte.MaxValue
-            : default;
+        SiloAddress[] silos = [.. Where(static status => status != SiloStatus.Dead)];
+        await ((Task)Task.WhenAll(silos.Where(silo => !_reports.ContainsKey(silo)).Select(AskAsync)))
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return [.. silos.Where(HasLog).Select(_reports.GetValueOrDefault)];
     }
+
+    private bool HasLog(SiloAddress silo) => !_reports.TryGetValue(silo, out OwnerReport? report) || report is not null;
 
     private IEnumerable<SiloAddress> Where(Func<SiloStatus, bool> isWanted)
     {
         ClusterMembershipSnapshot cluster = _membership.CurrentSnapshot;
-        foreach (SiloAddress gone in _withoutLog.Keys.Where(silo => cluster.GetSiloStatus(silo) == SiloStatus.Dead))
+        foreach (SiloAddress gone in _reports.Keys.Where(silo => cluster.GetSiloStatus(silo) == SiloStatus.Dead))
         {
-            _withoutLog.TryRemove(gone, out _);
+            _reports.TryRemove(gone, out _);
         }
 
         return cluster.Members.Values.Where(silo => isWanted(silo.Status)).Select(static silo => silo.SiloAddress)
-            .Where(silo => !silo.Equals(self) && !_withoutLog.ContainsKey(silo) && !LacksOwnerGrain(silo));
+            .Where(silo => !silo.Equals(self) && HasLog(silo) && !LacksOwnerGrain(silo));
     }
 
     private bool LacksOwnerGrain(SiloAddress silo) =>

@@ -3,6 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Orleans.Coord.Gateway;
 using Orleans.Coord.Grains;
+using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Grains.Owner;
 using Orleans.Coord.Grains.Sessions;
 using Orleans.Coord.Replication.Owner;
@@ -21,9 +22,16 @@ internal sealed class OwnerSilo : IOwnerSilo
 {
     // A pulse, a probe, and the time for a slow store.
     private const int HealthyMs = 4000;
+
+    // No other silo can join one that does not answer, and take its log over, in less time than this.
+    private const int AloneMs = 10_000;
+    private const int ChoreMs = 600_000;
+
     private static readonly TimeSpan _checkAgain = TimeSpan.FromSeconds(5);
 
     private readonly CoordSettings _settings;
+    private readonly StoreRules _rules;
+    private readonly IDetour? _detour;
     private readonly LocalReplicas _replicas;
     private readonly IGrainFactory _grains;
     private readonly OtherSilos _others;
@@ -57,7 +65,8 @@ internal sealed class OwnerSilo : IOwnerSilo
         _others = new OtherSilos(Self, services);
         byte level = settings.FeatureLevel == 0 ? FeatureLevels.Latest : (byte)settings.FeatureLevel;
         _own = new OwnerNote(Self.ToParsableString(), silo.ClusterId, level);
-        _ownership = new Ownership(_own);
+        (_rules, _detour) = (services.GetService<StoreRules>() ?? new(), services.GetService<IDetour>());
+        _ownership = new Ownership(_own, _rules.GoesOnAfterLoss ? settings.MaxTimeout : null);
         _import = settings.ImportSnapshot.Length == 0 ? null : new(Path.GetFullPath(settings.ImportSnapshot), _logger);
         _route = new OwnerRoute(null, 0, _grains, Doubt);
         _replicas.Add(_route.ForGrains(_replicas.OwnId, here: null));
@@ -83,6 +92,11 @@ internal sealed class OwnerSilo : IOwnerSilo
     /// <summary>Whether the owner refuses writes, because its tree is full.</summary>
     public bool IsFull => _serving?.IsFull ?? _route.IsFull;
 
+    /// <summary>
+    /// The feature level of the log that this silo serves, and since when no older silo has been seen.
+    /// </summary>
+    public (int? Level, long? SinceMs) Stored => (_serving?.Level, _serving?.Upgrade?.SinceMs);
+
     public OwnerReport Report()
     {
         OwnerTerm? serving = _serving;
@@ -90,7 +104,7 @@ internal sealed class OwnerSilo : IOwnerSilo
         return new(
             serving is null ? 0 : newest.Epoch, serving?.QuietMs ?? 0, newest.Epoch, newest.Sequence, _own.Level,
             serving?.IsFull == true, serving is null ? _memory.Log.ServedEpoch : newest.Epoch,
-            ReplicaPump.Now().WallMs, _clock.KnownMs);
+            ReplicaPump.Now().WallMs, _clock.KnownMs, Math.Max(serving?.Zxid ?? 0, _memory.Log.Zxid));
     }
 
     public Task WaitForOwnerAsync(CancellationToken cancelled) => _route.WaitAsync(cancelled);
@@ -223,9 +237,19 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
 
         _record = found?.Record;
+        if (_rules.GoesOnAfterLoss && (found?.Head.Mark ?? default).IsBefore(_ownership.Memory.Newest))
+        {
+            await TellOwnHoldersAsync();
+        }
+
         OwnershipStep next = _ownership.Read(Environment.TickCount64, found?.Head, IsYoungestBeside(found?.Head.Note));
-        if (_ownership.Head is ({ } mark, { IsReleased: false } note) && mark.Epoch > _route.Epoch
-            && note.Silo != _own.Silo)
+        if (_ownership.State == OwnershipState.Following)
+        {
+            // The read has stood in for a probe.
+            _route.Open(quietMs: 0);
+        }
+        else if (!_ownership.HasGoneBack && _ownership.Head is ({ } mark, { IsReleased: false } note)
+            && mark.Epoch > _route.Epoch && note.Silo != _own.Silo)
         {
             await RouteAsync(
                 note.Cluster == _own.Cluster ? SiloAddress.FromParsableString(note.Silo) : null, mark.Epoch);
@@ -257,6 +281,7 @@ internal sealed class OwnerSilo : IOwnerSilo
             route.Hold();
         }
 
+        _ownership.IsOwnerFar = route.Owner is { } owner && _detour?.LeadsTo(owner.Endpoint) == true;
         OwnershipStep next = _ownership.Probed(serves ? report!.QuietMs : null, MemoryOf(report));
         if (_ownership.State == OwnershipState.Following)
         {
@@ -294,21 +319,29 @@ internal sealed class OwnerSilo : IOwnerSilo
     }
 
     private static LogMemory? MemoryOf(OwnerReport? report) => report is null ? null
-        : new(new(report.Epoch, report.Sequence), Math.Max(report.ServedEpoch, report.LastServedEpoch));
+        : new(new(report.Epoch, report.Sequence), Math.Max(report.ServedEpoch, report.LastServedEpoch),
+            report.Zxid ?? 0);
 
     private async Task<OwnershipStep> OwnAsync(ApplicationStore store, CancellationToken stop)
     {
         long began = Environment.TickCount64;
-        var term = new OwnerTerm(store.NewDisk(_ownership.Claim), _ownership.Claim, _clock);
+        var term = new OwnerTerm(store.NewDisk(_ownership.Claim, _rules.WritesPerPlace), _ownership.Claim, _clock);
+        HeadMark claimed = _ownership.Memory.Newest;
         Exception? failure = null;
 
         // If a running silo has seen the log served, this is a take-over, and no setting may stop it.
         SnapshotImport? import = _ownership.Memory.ServedEpoch == 0 ? _import : null;
         try
         {
-            if ((_record is not null || await store.MayFoundAsync().WaitAsync(stop))
-                && await term.TryBeginAsync(_record, _ownership.IsHeadKnown, import, _settings, _loggers, stop))
+            // A store that silos go on from has a unique key, so its founders need no door.
+            if ((_record is not null || _ownership.HasGoneBack || await store.MayFoundAsync().WaitAsync(stop))
+                && await term.TryBeginAsync(_record, _ownership, import, _settings, _loggers, stop))
             {
+                if (_ownership.HasGoneBack)
+                {
+                    OwnerLog.GoesOn(_logger);
+                }
+
                 store.NoteCured();
                 await ServeAsync(term, began, stop);
             }
@@ -328,12 +361,18 @@ internal sealed class OwnerSilo : IOwnerSilo
         }
 
         await term.DisposeAsync();
+        if (term.Written != default)
+        {
+            NoteWhetherAlone(term, claimed, wroteAtMs: Environment.TickCount64 - term.QuietMs);
+        }
 
         // The next owner writes over records that this one may have been reading.
-        failure = term.IsDeposed ? null : failure;
+        bool goesOn = term.HasLostWrites && _rules.GoesOnAfterLoss;
+        failure = term.IsDeposed || goesOn ? null : failure;
         if (hasServed)
         {
             string reason = term.IsDeposed ? "another silo has taken it over"
+                : goesOn ? "the store has gone back"
                 : failure is not null ? "it has failed"
                 : stop.IsCancellationRequested ? "it is stopping"
                 : "all silos can run a higher feature level, which the next owner uses";
@@ -345,13 +384,13 @@ internal sealed class OwnerSilo : IOwnerSilo
             store.Note(failure);
         }
 
-        return _ownership.Ended(Environment.TickCount64, term.Written, hasServed, failure is not null);
+        return _ownership.Ended(Environment.TickCount64, term.Written, hasServed, failure is not null, term.Zxid);
     }
 
     // Returns only to raise the feature level, which a running replica cannot do.
     private async Task ServeAsync(OwnerTerm term, long began, CancellationToken stop)
     {
-        (ReplicaPump pump, long epoch, byte level) = (term.Silo!.Replica.Pump, term.Written.Epoch, term.Level);
+        (ReplicaPump pump, long epoch) = (term.Silo!.Replica.Pump, term.Written.Epoch);
         (_serving, _waits) = (term, null);
         await RouteAsync(Self, epoch, pump);
         _route.Open(quietMs: 0);
@@ -360,24 +399,74 @@ internal sealed class OwnerSilo : IOwnerSilo
         NoteAnswer(stop);
         using var over = CancellationTokenSource.CreateLinkedTokenSource(stop);
         OwnerClockWatch.RunAsync(_clock, _others, _logger, over.Token).Ignore();
-        Task<byte> raising = NextLevelAsync(level, over.Token);
+        Task<byte> raising = NextLevelAsync(term, over.Token);
         Task<Exception> failure = Task.WhenAny(term.Failure, term.FindHangAsync(over.Token)).Unwrap();
         bool hasFailed = await Task.WhenAny(failure, raising) == failure;
         await over.CancelAsync();
         term.Level = hasFailed ? throw await failure : await raising;
     }
 
-    private async Task<byte> NextLevelAsync(byte level, CancellationToken over)
+    private async Task<byte> NextLevelAsync(OwnerTerm term, CancellationToken over)
     {
-        while (true)
+        bool keepsWayBack = _rules.WayBack > TimeSpan.Zero;
+        for (long nextChoreMs = long.MinValue; ;)
         {
-            await Task.Delay(level < _own.Level ? _checkAgain : Timeout.InfiniteTimeSpan, over);
-            byte common = Math.Min(_own.Level, await _others.CommonLevelAsync().WaitAsync(over));
-            if (common > level)
+            await Task.Delay(keepsWayBack || term.Level < _own.Level ? _checkAgain : Timeout.InfiniteTimeSpan, over);
+            byte?[] levels = [_own.Level, .. (await _others.IntroductionsAsync().WaitAsync(over)).Select(LevelOf)];
+            long nowMs = _clock.Correct().WallMs;
+            Upgrade? upgrade = term.Upgrade = Upgrade.Next(term.Upgrade, levels, nowMs);
+            if (upgrade is null || levels.Contains(null)
+                || (keepsWayBack && nowMs - upgrade.SinceMs < _rules.WayBack.TotalMilliseconds))
             {
-                return common;
+                continue;
+            }
+
+            if (upgrade.Level > term.Level)
+            {
+                return upgrade.Level;
+            }
+
+            if (Environment.TickCount64 >= nextChoreMs)
+            {
+                nextChoreMs = Environment.TickCount64 + ChoreMs;
+                _rules.AfterWayBack?.Invoke().Ignore();
             }
         }
+
+        // 0.6.0 knows the same level as its successor, but reads its key only once.
+        byte? LevelOf(OwnerReport? report) => keepsWayBack && report is { Zxid: null } ? 0 : report?.Level;
+    }
+
+    // A test suite empties the tables between two tests, and the next test must not wait for a session's time-out.
+    private async Task TellOwnHoldersAsync()
+    {
+        if (_memory.AloneAt is not var (head, atMs) || head != _ownership.Memory.Newest
+            || Environment.TickCount64 - atMs > AloneMs || _others.Active.Any())
+        {
+            return;
+        }
+
+        if (_memory.Session is { } session)
+        {
+            session.Expire("the database has lost it");
+            Task told = session.WhenHoldersToldAsync();
+            await told.WaitAsync(_checkAgain).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!told.IsCompleted)
+            {
+                return;
+            }
+        }
+
+        _ownership.HoldersTold(head);
+    }
+
+    private void NoteWhetherAlone(OwnerTerm term, HeadMark claimed, long wroteAtMs)
+    {
+        // An owner that has loaded no replica has made no holders.
+        bool hasOnlyOwnHolders = term.Silo is null
+            ? _memory.AloneAt?.Head == claimed
+            : term.Holders?.All(holder => holder == _memory.Session?.SessionId) == true;
+        _memory.AloneAt = hasOnlyOwnHolders && !_others.Active.Any() ? (term.Written, wroteAtMs) : null;
     }
 
     private Task RouteAsync(SiloAddress? owner, long epoch, ReplicaPump? here = null)
@@ -406,6 +495,10 @@ internal sealed class OwnerSilo : IOwnerSilo
             OwnershipState.Unsure =>
                 "Other silos do not answer, and only they could tell whether the store has lost writes. This silo "
                 + "takes the log over when they answer, or when Orleans declares them dead.",
+            OwnershipState.RolledBack when _rules.GoesOnAfterLoss =>
+                "The database has lost writes that it had confirmed, or is a copy of one that is still in use. The "
+                + $"replicas go on from it {_settings.MaxTimeout / 1000} s after the last owner of the newer log has "
+                + "stopped writing, when all holders have given up their locks.",
             OwnershipState.RolledBack =>
                 "The store has lost writes that it had confirmed, so fencing tokens would be given out again. Bring "
                 + "its newest state back. To go on without these writes, stop all silos, and start them again.",

@@ -29,12 +29,31 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
     private readonly CancellationTokenSource _over = new();
     private Task<Exception?>? _pulse;
     private volatile bool _isFull;
+    private volatile Upgrade? _upgrade = note.Upgrade;
+    private volatile Replica? _replica;
+    private long _zxid;
 
     /// <summary>The replica; null until it is loaded.</summary>
     public RunningSilo? Silo { get; private set; }
 
     /// <summary>The feature level that the next owner needs, and runs with.</summary>
     public byte Level { get; set; } = note.Level;
+
+    /// <summary>What the head says about the upgrade, from the next pulse on.</summary>
+    public Upgrade? Upgrade
+    {
+        get => _upgrade;
+        set => _upgrade = value;
+    }
+
+    /// <summary>The log's zxid at the last pulse.</summary>
+    public long Zxid => Volatile.Read(ref _zxid);
+
+    /// <summary>The sessions that had ephemeral znodes when the replica ended; null if that is not known.</summary>
+    public long[]? Holders { get; private set; }
+
+    /// <summary>Whether the store has gone back behind this owner's writes.</summary>
+    public bool HasLostWrites { get; private set; }
 
     /// <summary>The newest head that this owner has written; the default for none.</summary>
     public HeadMark Written => disk.Written is { } last ? new(last.Epoch, last.Sequence) : default;
@@ -53,17 +72,18 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
 
     /// <summary>Claims the head, and loads the replica. Returns false if the head has changed meanwhile.</summary>
     /// <param name="watched">The head as it was read; null if there was none.</param>
-    /// <param name="isKnown">See <see cref="Ownership.IsHeadKnown"/>.</param>
+    /// <param name="ownership">Has just asked for this claim.</param>
     /// <param name="import">What an empty log begins with; null for an empty tree.</param>
     /// <param name="settings">Checked settings.</param>
     /// <param name="loggers">For the replica and its gateway.</param>
     /// <param name="stop">Ends the waiting for the store.</param>
     public async Task<bool> TryBeginAsync(
-        StoredRecord? watched, bool isKnown, SnapshotImport? import, CoordSettings settings, ILoggerFactory loggers,
-        CancellationToken stop)
+        StoredRecord? watched, Ownership ownership, SnapshotImport? import, CoordSettings settings,
+        ILoggerFactory loggers, CancellationToken stop)
     {
         await using CancellationTokenRegistration giveUp = stop.Register(disk.StopWaiting);
-        if (!await OnOwnThread(() => disk.TryClaim(watched)))
+        (long, long) above = ownership.HasGoneBack ? ownership.Memory.Ceiling(clock.Correct().WallMs) : default;
+        if (!await OnOwnThread(() => disk.TryClaim(watched, above)))
         {
             return false;
         }
@@ -78,7 +98,7 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
                 + "written these records. Choose another ServiceId, or bring the log's records back.");
         }
 
-        var storage = new ReplicaStorage(disk, Folder) { Owned = isKnown ? static _ => { } : log => Leap(log, import) };
+        var storage = new ReplicaStorage(disk, Folder) { Owned = log => Prepare(log, ownership, import) };
         settings = settings with { FeatureLevel = note.Level };
         Silo = await OnOwnThread(() => RunningSilo.Open(
             settings, links: null, loggers, storage, new() { IsEmbedded = true, OwnerClock = clock }));
@@ -88,6 +108,7 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
             replica.Machine.ReadRules =
                 replica.Machine.ReadRules with { About = $"cluster {Uri.EscapeDataString(note.Cluster)}\n" };
             replica.Reachable(true);
+            _replica = replica;
         });
         return await Task.WhenAny(Silo.Replica.Pump.Serving, Failure).WaitAsync(stop) == Failure
             ? throw await Failure
@@ -101,7 +122,7 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
         do
         {
             await Task.Delay(Ownership.PulseMs, over);
-            turn = Task.Run(() => Silo!.Replica.Pump.AskAsync(replica => _isFull = replica.IsTreeFull), over);
+            turn = Task.Run(() => Silo!.Replica.Pump.AskAsync(Look), over);
             await turn.WaitAsync(_longestTurn, over).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         while (turn.IsCompleted);
@@ -125,8 +146,15 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
     /// <summary>Ends the replica. One that hangs is left behind.</summary>
     public async ValueTask DisposeAsync()
     {
-        await Task.Run(() => Silo?.DisposeAsync().AsTask() ?? Task.CompletedTask).WaitAsync(_longestEnd)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        Task ending = Task.Run(() => Silo?.DisposeAsync().AsTask() ?? Task.CompletedTask);
+        await ending.WaitAsync(_longestEnd).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (ending.IsCompleted && _replica?.Machine is { } tree)
+        {
+            // No turn runs any more.
+            Holders = [.. tree.Sessions.All.Select(static one => one.Id).Where(id => tree.EphemeralCountOf(id) > 0)];
+            Volatile.Write(ref _zxid, tree.LastApplied);
+        }
+
         _over.Dispose();
     }
 
@@ -137,7 +165,23 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
     private static Task<T> OnOwnThread<T>(Func<T> work) =>
         Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
-    private void Leap(OwnedLog log, SnapshotImport? import)
+    private bool Look(Replica replica)
+    {
+        Volatile.Write(ref _zxid, replica.Machine.LastApplied);
+        return _isFull = replica.IsTreeFull;
+    }
+
+    private void Prepare(OwnedLog log, Ownership ownership, SnapshotImport? import)
+    {
+        if (!ownership.IsHeadKnown)
+        {
+            Leap(log, ownership, import);
+        }
+
+        Volatile.Write(ref _zxid, log.Tree.LastApplied);
+    }
+
+    private void Leap(OwnedLog log, Ownership ownership, SnapshotImport? import)
     {
         // This is the log's time, because this silo's clock may be wrong.
         DateTimeOffset now = DateTimeOffset.FromUnixTimeMilliseconds(clock.Correct().WallMs);
@@ -145,9 +189,13 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
         {
             log.Begin(tree, FirstZxids.After(tree.LastApplied, now));
         }
+        else if (ownership.EndsSessions)
+        {
+            log.LeapWithoutSessions(FirstZxids.OfOwner(log.HighestZxid, ownership.Memory.Zxid, now));
+        }
         else
         {
-            log.Leap(FirstZxids.After(log.HighestZxid, now, FirstZxids.StoreLeap), note.Level);
+            log.Leap(FirstZxids.OfOwner(log.HighestZxid, ownership.Memory.Zxid, now), note.Level);
         }
     }
 
@@ -155,11 +203,13 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
     {
         try
         {
+            OwnerNote written = note;
             while (!_over.Token.WaitHandle.WaitOne((int)Math.Max(0, Ownership.PulseMs - QuietMs)))
             {
-                if (QuietMs >= Ownership.PulseMs)
+                if (QuietMs >= Ownership.PulseMs || written.Upgrade != Upgrade)
                 {
-                    disk.Touch();
+                    written = note with { Upgrade = Upgrade };
+                    disk.Touch(written.ToString());
                 }
 
                 if (rereads > 0)
@@ -169,12 +219,12 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
                 }
             }
 
-            disk.Touch((note with { Level = Level, IsReleased = true }).ToString());
+            disk.Touch((note with { Level = Level, Upgrade = Upgrade, IsReleased = true }).ToString());
             return null;
         }
         catch (DiskException e)
         {
-            IsDeposed = e.Error == DiskError.TakenOver;
+            (IsDeposed, HasLostWrites) = (e.Error == DiskError.TakenOver, e.Error == DiskError.RolledBack);
             return Refusal.DiskFailed(e);
         }
     }

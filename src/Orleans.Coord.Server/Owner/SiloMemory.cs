@@ -1,3 +1,4 @@
+using Orleans.Coord.Client;
 using Orleans.Coord.Replication.Owner;
 using Orleans.Coord.Runtime.Silo;
 
@@ -20,4 +21,13 @@ internal sealed class SiloMemory
 
     /// <summary>The log's time.</summary>
     public SharedOwnerClock Clock { get; } = new();
+
+    /// <summary>The application's newest session; null for none.</summary>
+    public Session? Session { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
+    /// <summary>
+    /// The last head that this process wrote as the owner, and when, if it was the only silo, and only its own
+    /// <see cref="Session"/> held anything. Otherwise null.
+    /// </summary>
+    public (HeadMark Head, long AtMs)? AloneAt { get; set; }
 }

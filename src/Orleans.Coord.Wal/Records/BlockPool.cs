@@ -8,6 +8,7 @@ namespace Orleans.Coord.Wal;
 internal sealed class BlockPool
 {
     private readonly long _epoch;
+    private readonly long _formerEpoch;
 
     // What the head lists as unused. A record stays here while it is written, until a file has it.
     private readonly SortedSet<BlockId> _unused = [];
@@ -26,9 +27,10 @@ internal sealed class BlockPool
 
     /// <summary>Takes over what the former owner has left.</summary>
     /// <param name="head">That owner's last head.</param>
-    public BlockPool(HeadRecord head)
+    /// <param name="epoch">The new owner's.</param>
+    public BlockPool(HeadRecord head, long epoch)
     {
-        _epoch = head.Epoch + 1;
+        (_formerEpoch, _epoch) = (head.Epoch, epoch);
         PackedSince = head.PackedSince > 0 ? head.PackedSince : _epoch;
 
         // It may have written blocks without ever naming them.
@@ -120,7 +122,7 @@ internal sealed class BlockPool
     /// <summary>An unused record has this etag; null if it is gone, or not ours to write.</summary>
     public void Found(BlockId id, string? etag)
     {
-        if (etag is null && IsPacked(id) && id.Epoch == _epoch - 1)
+        if (etag is null && IsPacked(id) && id.Epoch == _formerEpoch)
         {
             // The former owner may wake and still insert it. It stays listed, so the next owner looks again.
             return;

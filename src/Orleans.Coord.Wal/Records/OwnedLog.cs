@@ -92,6 +92,14 @@ internal sealed class OwnedLog
         _directory.RestartLog(End);
     }
 
+    /// <summary>Does the same, and ends all sessions. Their clients must have given up their locks.</summary>
+    /// <exception cref="StorageException">The log cannot be written.</exception>
+    public void LeapWithoutSessions(long zxid) => Begin(
+        Tree.Sessions.Count == 0
+            ? Tree
+            : Tree.At(Tree.LastApplied + 1, Tree.LastTime, Tree.Ensemble, Tree.FeatureLevel),
+        zxid);
+
     /// <summary>Lets the log go on with a snapshot of a tree, at a zxid above those of that tree and the log.</summary>
     /// <exception cref="StorageException">The log cannot be written.</exception>
     public void Begin(CoordStateMachine tree, long zxid)

@@ -28,6 +28,9 @@ public sealed class RecordDisk : IDisk, IDisposable
     // Up to this backlog, records of the first format are deleted one by one, so that the log is not delayed.
     private const int ManyToDelete = 256;
 
+    // A reader of 0.6.0 fails if the record to which it was sent is gone. So that stays for some rounds of cleaning.
+    private const int RoundsBeforeDeletion = 10;
+
     private readonly IRecordStore _store;
     private readonly Action<Exception?> _availability;
     private readonly BlockCache _cache = new();
@@ -38,7 +41,12 @@ public sealed class RecordDisk : IDisk, IDisposable
 
     // Blocks that files have given up, and that the head in the store may still name.
     private readonly List<BlockId> _replaced = [];
-    private BlockPool _pool = new(new());
+
+    // The records that the head has left, each with the round of cleaning in which it did.
+    private readonly Queue<(string Name, long Round)> _leftPlaces = [];
+    private long _round;
+    private long _movedAtSequence;
+    private BlockPool _pool = new(new(), epoch: 1);
     private Dictionary<string, RecordFile> _files = [];
     private string _owner;
     private Timer? _cleaner;
@@ -81,6 +89,17 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// writes anyway.
     /// </summary>
     internal int MaxPatchBytes { get; init; } = 16 << 10;
+
+    /// <summary>
+    /// After so many writes the head moves, and its old record is deleted. Null for a store that need not delete.
+    /// </summary>
+    internal int? WritesPerPlace { get; init; }
+
+    /// <summary>
+    /// If the last write of the head is older, another one comes before any block is written. This process may have
+    /// stood still during a fail-over that a pooler has hidden. Null for no limit.
+    /// </summary>
+    internal int? HeadTrustedMs { get; init; }
 
     /// <summary>The first wait before the store is asked again.</summary>
     internal int FirstPauseMs { get; init; } = 20;
@@ -240,9 +259,10 @@ public sealed class RecordDisk : IDisk, IDisposable
     /// claim never deposes an owner that has written since.
     /// </summary>
     /// <param name="watched">The head as the caller has read it; null if there was none.</param>
-    internal bool TryClaim(StoredRecord? watched)
+    /// <param name="above">What the new head must exceed, if the store has gone back.</param>
+    internal bool TryClaim(StoredRecord? watched, (long Epoch, long Sequence) above = default)
     {
-        Load(watched);
+        Load(watched, above);
         if (!TryPut(Claim()))
         {
             return false;
@@ -374,6 +394,46 @@ public sealed class RecordDisk : IDisk, IDisposable
         }
     }
 
+    /// <summary>One round of cleaning: deletes the records that the head has left some rounds ago.</summary>
+    internal void DeleteLeftPlaces()
+    {
+        List<string> names = [];
+        lock (Gate)
+        {
+            _round++;
+            while (_leftPlaces.TryPeek(out var place) && place.Round + RoundsBeforeDeletion <= _round)
+            {
+                names.Add(_leftPlaces.Dequeue().Name);
+            }
+        }
+
+        try
+        {
+            // If the store has gone back, the first record may lead to them again.
+            if (names.Count > 0 && Written is { } written && ReadHead() is { } found
+                && HeadRecord.Peek(found.Bytes) is var head && head.Epoch == _epoch
+                && head.Sequence >= written.Sequence)
+            {
+                _store.DeleteAll(names);
+            }
+        }
+        catch (IOException)
+        {
+            names.ForEach(Left);
+        }
+    }
+
+    private void Left(string place)
+    {
+        lock (Gate)
+        {
+            if (WritesPerPlace is not null)
+            {
+                _leftPlaces.Enqueue((place, _round));
+            }
+        }
+    }
+
     private bool ReadUnused() => Visit(
         () => _pool.TakeUnread(BlocksAtOnce),
         ids => [.. ids.Zip(
@@ -433,16 +493,16 @@ public sealed class RecordDisk : IDisk, IDisposable
     // Loads what the store contains.
     private HeadRecord Take() => Load(Ask(ReadHead));
 
-    private HeadRecord Load(StoredRecord? record)
+    private HeadRecord Load(StoredRecord? record, (long Epoch, long Sequence) above = default)
     {
         HeadRecord head = record is { } found ? HeadRecord.Decode(found.Bytes, this) : new HeadRecord();
         lock (Gate)
         {
-            _epoch = head.Epoch + 1;
-            _sequence = head.Sequence;
+            _epoch = Math.Max(head.Epoch, above.Epoch) + 1;
+            _sequence = _movedAtSequence = Math.Max(head.Sequence, above.Sequence);
             _head = record;
             _files = FilesOf(head);
-            _pool = new BlockPool(head);
+            _pool = new BlockPool(head, _epoch);
         }
 
         return head;
@@ -473,7 +533,7 @@ public sealed class RecordDisk : IDisk, IDisposable
         int attempts = 0;
         SealedBlock[] written = Ask(() =>
         {
-            if (attempts++ > 0)
+            if (attempts++ > 0 || Environment.TickCount64 - Written?.AtMs > HeadTrustedMs)
             {
                 // This silo may be deposed. Or the store has gone back to a head that still needs the unused records.
                 Touch();
@@ -621,7 +681,11 @@ public sealed class RecordDisk : IDisk, IDisposable
                     }
 
                     check?.Invoke();
-                    _head = MovingHead.Write(_store, image, head);
+                    bool moves = _sequence - _movedAtSequence >= WritesPerPlace;
+
+                    // A move that fails is not repeated, because it takes four calls where a write takes one.
+                    _movedAtSequence = moves ? _sequence : _movedAtSequence;
+                    _head = MovingHead.Write(_store, image, head, moves, Left);
                     Written = new HeadWrite(_epoch, _sequence, Environment.TickCount64);
                     return true;
                 });
@@ -705,6 +769,7 @@ public sealed class RecordDisk : IDisk, IDisposable
             return;
         }
 
+        DeleteLeftPlaces();
         while (!_givenUp.IsSet && !IsLost && DeleteSome())
         {
         }

@@ -23,7 +23,7 @@ public sealed class OwnerTermTests
         var note = new OwnerNote("next", "shop", 15);
         await using var term = new OwnerTerm(new RecordDisk(records, $"{note}"), note, new SharedOwnerClock());
         StorageException refusal = await Assert.ThrowsAsync<StorageException>(() => term.TryBeginAsync(
-            records.Read("head"), isKnown: true, import: null, new CoordSettings(),
+            records.Read("head"), new Ownership(note), import: null, new CoordSettings(),
             NullLoggerFactory.Instance, CancellationToken.None));
         await term.ReleaseAsync();
         Assert.Contains("none in /coord", refusal.Message);

@@ -68,7 +68,7 @@ internal sealed class SimHolder(SimStoreWorld world, HolderKind kind, int timeou
     private void Connect()
     {
         // A client inside the owner's silo finds no other owner until that silo learns that it is deposed.
-        if (!world.AreHoldersAway
+        if (!world.AreHoldersAway && !(world.IsHolderAway && _hasLock)
             && (isInside && _owner is { IsOver: false } ? _owner : world.PickServing()) is { } owner)
         {
             _owner = owner;

@@ -13,7 +13,11 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
 {
     private readonly long _wallAheadMs = world.WallAheadMs();
     private readonly OwnerClock _clock = new();
-    private readonly Ownership _ownership = new(new OwnerNote($"m{number}", cluster, level));
+    private readonly Ownership _ownership = new(new OwnerNote($"m{number}", cluster, level), world.LongestSessionMs)
+    {
+        IsOwnerFar = world.GoesOn && world.Random.OneIn(2),
+    };
+
     private StoredRecord? _record;
     private RecordDisk? _disk;
     private OwnerNote? _note;
@@ -53,7 +57,9 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
 
     private HeadMark Written => _disk?.Written is { } last ? new(last.Epoch, last.Sequence) : default;
 
-    private LogMemory Memory => ServedEpoch > 0 ? new(Written, ServedEpoch) : _ownership.Memory;
+    private LogMemory Memory => ServedEpoch > 0 ? new(Written, ServedEpoch, Zxid) : _ownership.Memory;
+
+    private long Zxid => _replica?.Replica.Machine.LastApplied ?? 0;
 
     public void Start() => Take(Ownership.First);
 
@@ -91,14 +97,14 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
             SimViolationException.Unless(
                 world.HasStoreGoneBack || world.Records.Head!.Mark.Epoch > Written.Epoch, "storage",
                 $"{Name} has failed: {e.Message}");
-            End(hasFailed: !_disk!.IsLost);
+            End(hasFailed: !_disk!.IsLost, e.Message);
         }
     });
 
     private void Read() => After(world.Latency(), () =>
     {
         bool isAnswered = world.Reaches(this) && !world.IsUnlucky();
-        (StoredRecord? record, SeenHead? head) = (world.Records.Read(RecordDisk.HeadName), world.Records.Head);
+        (StoredRecord? record, SeenHead? head) = (world.Records.ReadHead(), world.Records.Head);
         After(world.Latency(), () =>
         {
             _record = isAnswered ? record : _record;
@@ -154,10 +160,16 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
             MaxPatchBytes = 1 << 10,
             DeletesByItself = false,
             FirstPauseMs = 0,
+            WritesPerPlace = world.GoesOn ? 8 : null,
             Faults = world.Bug.InWal(),
         };
+        if (_ownership.HasGoneBack)
+        {
+            world.Checker.AcceptLoss();
+        }
+
         long acknowledged = world.Checker.Acknowledged;
-        if (!_disk.TryClaim(_record))
+        if (!_disk.TryClaim(_record, _ownership.HasGoneBack ? _ownership.Memory.Ceiling(Now.WallMs) : default))
         {
             End(hasFailed: false);
             return;
@@ -187,6 +199,7 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         {
             _disk!.Touch();
             _disk.DeleteSome();
+            _disk.DeleteLeftPlaces();
         }
         else if (_replica is not null)
         {
@@ -211,20 +224,30 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         long loaded = log.Tree.LastApplied;
         SimViolationException.Unless(
             loaded >= acknowledged, "fence", $"{Name} has loaded {loaded} entries of {acknowledged} acknowledged");
-        if (!_ownership.IsHeadKnown)
+        if (_ownership.IsHeadKnown)
         {
-            DateTimeOffset now = DateTimeOffset.FromUnixTimeMilliseconds(OwnersTime.WallMs);
-            log.Leap(FirstZxids.After(log.HighestZxid, now, FirstZxids.StoreLeap), _note!.Level);
+            return;
+        }
+
+        DateTimeOffset now = DateTimeOffset.FromUnixTimeMilliseconds(OwnersTime.WallMs);
+        long zxid = FirstZxids.OfOwner(log.HighestZxid, _ownership.Memory.Zxid, now);
+        if (_ownership.EndsSessions)
+        {
+            log.LeapWithoutSessions(zxid);
+        }
+        else
+        {
+            log.Leap(zxid, _note!.Level);
         }
     }
 
-    private void End(bool hasFailed)
+    private void End(bool hasFailed, string? reason = null)
     {
-        (HeadMark written, bool hasServed) = (Written, Serving is not null);
+        (HeadMark written, bool hasServed, long zxid) = (Written, Serving is not null, Zxid);
         _replica?.Dispose();
         _disk!.Dispose();
         (_disk, _replica) = (null, null);
-        world.Trace(TraceKind.Halted, number, written.Epoch);
-        Take(_ownership.Ended(world.NowMs, written, hasServed, hasFailed));
+        world.Trace(TraceKind.Halted, number, written.Epoch, reason);
+        Take(_ownership.Ended(world.NowMs, written, hasServed, hasFailed, zxid));
     }
 }

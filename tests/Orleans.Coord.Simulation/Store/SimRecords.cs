@@ -16,6 +16,20 @@ internal sealed class SimRecords(SimScheduler scheduler)
 
     public StoredRecord? Read(string name) => _records.TryGetValue(name, out StoredRecord record) ? record : null;
 
+    /// <summary>The head, in whichever record it is.</summary>
+    public StoredRecord? ReadHead()
+    {
+        try
+        {
+            return MovingHead.ReadAsync(name => Task.FromResult(Read(name))).GetAwaiter().GetResult();
+        }
+        catch (DiskException e)
+        {
+            SimViolationException.Unless(false, "storage", $"the head is lost: {e.Message}");
+            throw;
+        }
+    }
+
     public void Delete(string name) => _records.Remove(name);
 
     /// <summary>Loses all records.</summary>
@@ -45,14 +59,14 @@ internal sealed class SimRecords(SimScheduler scheduler)
             return null;
         }
 
-        if (name == RecordDisk.HeadName)
+        string next = (++_etags).ToString(CultureInfo.InvariantCulture);
+        _records[name] = new StoredRecord(bytes.ToArray(), next);
+        if (name.StartsWith(RecordDisk.HeadName, StringComparison.Ordinal) && ReadHead() is { } found)
         {
-            HeadRecord head = HeadRecord.Peek(bytes);
+            HeadRecord head = HeadRecord.Peek(found.Bytes);
             Check(new SeenHead(new HeadMark(head.Epoch, head.Sequence), OwnerNote.Parse(head.Owner)!));
         }
 
-        string next = (++_etags).ToString(CultureInfo.InvariantCulture);
-        _records[name] = new StoredRecord(bytes.ToArray(), next);
         return next;
     }
 

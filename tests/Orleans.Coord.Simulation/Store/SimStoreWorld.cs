@@ -7,8 +7,8 @@ namespace Orleans.Coord.Simulation;
 /// <summary>
 /// Silos that come and go around one log in a store that is slow, fails, and loses answers, while clients take turns at
 /// one lock. After the faults, an owner must serve and stay. Then it is killed, and the next one is stopped, and each
-/// must be replaced in time. Then only the owner loses the store. In the end the store goes back, and nobody may
-/// serve until all silos have stopped. The clients outlive that.
+/// must be replaced in time. Then only the owner loses the store. In the end the store goes back. The silos then go on
+/// by themselves, or nobody may serve until all have stopped. The clients outlive both.
 /// </summary>
 internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) : ISimulation
 {
@@ -47,6 +47,14 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
 
     public HolderChecker Checker => field ??= new(this, _holders);
 
+    /// <summary>
+    /// Whether the silos act as with <c>AddCoordPostgres</c>: the head moves, and a loss stops nothing.
+    /// </summary>
+    public bool GoesOn => seed % 5 is 0 or 2;
+
+    /// <summary>What <see cref="Ownership"/> waits for after a loss.</summary>
+    public int? LongestSessionMs => !GoesOn ? null : bug == PlantedBug.GoOnAtOnce ? 0 : 30_000;
+
     public bool HasStoreGoneBack { get; private set; }
 
     /// <summary>Whether no holder releases its lock.</summary>
@@ -54,6 +62,9 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
 
     /// <summary>Whether no holder reaches an owner.</summary>
     public bool AreHoldersAway { get; private set; }
+
+    /// <summary>Whether only the one that has the lock reaches none. Nobody can then tell it that it has lost.</summary>
+    public bool IsHolderAway { get; private set; }
 
     public long NowMs => Scheduler.NowUs / 1000;
 
@@ -91,7 +102,14 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
             Scheduler.RunFor(FaultsMs + 19_000);
             CheckRecovery();
             CheckCutOwner();
-            CheckLoss();
+            if (GoesOn)
+            {
+                CheckGoingOn();
+            }
+            else
+            {
+                CheckLoss();
+            }
         }
         finally
         {
@@ -176,14 +194,15 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
             "liveness", "not all silos know the owner");
 
         // Two missed probes, the watch, and the loading. That leaves a holder two of its six seconds.
+        int glanceMs = GoesOn ? 2 * Ownership.GlanceMs : 0;
         (long clockErrorMs, bool wasStill) = (Checker.ClockErrorMs, Checker.IsTimeStill);
         owner.Dispose();
-        Await(4000, "an owner after a kill", () => Owner?.Cluster == cluster);
+        Await(4000 + glanceMs, "an owner after a kill", () => Owner?.Cluster == cluster);
         Scheduler.RunFor(3000);
 
         // The owner's next step, a probe, the turn of a younger silo that may be too old, and the loading.
         Owner!.IsStopping = true;
-        Await(3500, "an owner after a stop", () => Owner?.Cluster == cluster);
+        Await(3500 + glanceMs, "an owner after a stop", () => Owner?.Cluster == cluster);
 
         (int writes, int grants) = (Checker.Writes, Checker.Grants);
         Await(120_000, "a write and a grant", () => Checker.Writes > writes && Checker.Grants > grants);
@@ -228,6 +247,47 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
         SimViolationException.Unless(
             PickServing() is null, "token", $"a silo serves although the store has lost writes of epoch {epoch}");
         AcceptLoss(goBack);
+    }
+
+    // The store goes back while the silos run on. Only the owner may know of the lost writes, so then it must live.
+    private void CheckGoingOn()
+    {
+        string cluster = Owner!.Cluster;
+        Array.ForEach([.. Running.Where(silo => silo.Cluster != cluster)], static silo => silo.Dispose());
+        Start(cluster);
+        Scheduler.RunFor(3000);
+        Action goBack = Random.OneIn(3) ? Records.Clear : Records.Remember();
+        int lostMs = Random.Pick(1100, 6000, 20_000);
+        HoldersKeep = seed % 5 == 0;
+        Scheduler.RunFor(lostMs);
+        SimOwnerSilo owner = Owner!;
+        (long epoch, HasStoreGoneBack) = (owner.ServedEpoch, true);
+
+        // No fail-over is instant. The first write that fails makes the owner look at the head before it writes blocks.
+        _awayUntilMs = NowMs + Random.Between(1500, 5000);
+        goBack();
+        IsHolderAway = HoldersKeep;
+        Trace(TraceKind.Fault, 0, lostMs, "the store goes back");
+        if (lostMs > 2 * Ownership.GlanceMs)
+        {
+            Random.Pick<Action>(owner.Dispose, Freeze, () => Start(cluster))();
+        }
+
+        // An owner that wakes tells of further lost writes, and the wait then begins anew.
+        Await(owner.IsFrozen ? 80_000 : 45_000, "an owner after the loss", () => Owner?.ServedEpoch > epoch);
+        Scheduler.RunFor(5000);
+        (HoldersKeep, IsHolderAway) = (false, false);
+        (int writes, int grants) = (Checker.Writes, Checker.Grants);
+        Await(120_000, "grants after the loss", () => Checker.Writes > writes && Checker.Grants > grants + 1);
+        Await(90_000, "silos that follow the new owner", () => Owner is { } next
+            && Running.All(silo => silo == next || silo.State == OwnershipState.Following));
+
+        // When it wakes, it finds its connections broken.
+        void Freeze()
+        {
+            owner.FrozenUntilMs = NowMs + Random.Between(100, 60_000);
+            owner.CutOffUntilMs = owner.FrozenUntilMs + 1100;
+        }
     }
 
     // The operator's steps. A ZooKeeper client that has lost its connection keeps its session for as long as it takes.

@@ -85,6 +85,11 @@ public enum PlantedBug
 
     /// <summary>An owner lets in clients that have seen lost writes. The simulator has this switch too.</summary>
     IgnoreGaps,
+
+    /// <summary>
+    /// Silos go on from a store that has gone back, and wait for no holder. The simulator has this too.
+    /// </summary>
+    GoOnAtOnce,
 }
 
 /// <summary>Where a planted bug goes: the switch of the same name.</summary>
@@ -107,7 +112,7 @@ public static class PlantedBugs
 
     /// <summary>Whether only a log in a store can bring it to light.</summary>
     public static bool NeedsStore(this PlantedBug bug) =>
-        bug is PlantedBug.NoFence or PlantedBug.ServeWithoutProof or PlantedBug.IgnoreGaps;
+        bug is PlantedBug.NoFence or PlantedBug.ServeWithoutProof or PlantedBug.IgnoreGaps or PlantedBug.GoOnAtOnce;
 
     internal static GridFaults InGrid(this PlantedBug bug) => Named<GridFaults>(bug);
 

@@ -77,7 +77,10 @@ internal static class Program
         return IsForSilo(arguments)
             ? RunForSiloAsync(arguments)
             : new CommandRunner(Cli.Terminal.OfProcess(), Environment.GetEnvironmentVariable, SiloCommands)
-                .RunAsync(arguments);
+            {
+                // A lambda, so that the driver is loaded only when it is needed.
+                OpenDatabase = static (database, application) => DatabaseRoute.OpenAsync(database, application),
+            }.RunAsync(arguments);
     }
 
     private static Task<int> RunForSiloAsync(string[] arguments)

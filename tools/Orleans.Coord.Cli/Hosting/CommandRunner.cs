@@ -35,6 +35,9 @@ internal sealed class CommandRunner
     /// <summary>The session that all commands share; null if each opens its own.</summary>
     public Link? Shared { get; init; }
 
+    /// <summary>Serves <c>--database</c>; null if this program cannot.</summary>
+    public OpenDatabase? OpenDatabase { get; init; }
+
     /// <summary>The folder that relative paths start from.</summary>
     public string Folder { get; set; } = "/";
 
@@ -196,10 +199,17 @@ internal sealed class CommandRunner
     private async Task<int> RunAsync(CliCommand command, ParseResult parsed, CancellationToken cancellation)
     {
         Link? own = null;
+        IDatabaseRoute? route = null;
         try
         {
-            ConnectionSettings settings = await NamespaceOption.ApplyAsync(
-                parsed, Shared?.Settings ?? ConnectionSettings.From(parsed, _environment), cancellation);
+            ConnectionSettings settings = Shared?.Settings ?? ConnectionSettings.From(parsed, _environment);
+            if (Shared is null)
+            {
+                route = await DatabaseOption.OpenAsync(parsed, _environment, OpenDatabase).WaitAsync(cancellation);
+            }
+
+            settings = await NamespaceOption.ApplyAsync(
+                parsed, route is null ? settings : settings.Through(route), cancellation);
             // A line of a shell may name another namespace than that of the shell's session.
             Link link = ReferenceEquals(settings, Shared?.Settings) ? Shared! : own = new Link(settings);
             var context = new CommandContext(parsed, link, _terminal, Folder, link == Shared, cancellation)
@@ -230,6 +240,11 @@ internal sealed class CommandRunner
             if (own is not null)
             {
                 await own.DisposeAsync();
+            }
+
+            if (route is not null)
+            {
+                await route.DisposeAsync();
             }
         }
     }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
@@ -15,6 +16,9 @@ internal sealed record ConnectionSettings
 
     /// <summary>The servers, at least one.</summary>
     public required IReadOnlyList<ServerAddress> Servers { get; init; }
+
+    /// <summary>Takes the place of the sockets to <see cref="Servers"/>; null without <c>--database</c>.</summary>
+    public IDatabaseRoute? Route { get; init; }
 
     /// <summary>The namespace that the command is about; null for the default tree.</summary>
     public string? Namespace { get; init; }
@@ -96,8 +100,22 @@ internal sealed record ConnectionSettings
     public ConnectionSettings With(string servers)
     {
         (IReadOnlyList<ServerAddress> parsed, string root) = ServerAddress.ParseList(servers);
-        return OfCluster() with { Servers = parsed, Root = root };
+        return OfCluster() with { Servers = parsed, Root = root, Route = null };
     }
+
+    /// <summary>The same settings for a route through a database. That has no TLS but the database's own.</summary>
+    public ConnectionSettings Through(IDatabaseRoute route) => this with
+    {
+        Servers = [new(route.Owner.Address.ToString(), route.Owner.Port)],
+        Root = "",
+        Route = route,
+        Tls = null,
+        Key = null,
+    };
+
+    /// <summary>Connects to one of the servers.</summary>
+    public Task<Socket> ConnectAsync(ServerAddress server, CancellationToken cancellation) =>
+        Route?.ConnectAsync(cancellation) ?? Dialling.ConnectAsync(server.Host, server.Port, cancellation);
 
     /// <summary>The settings for the whole default tree of the same silos, which has the catalog.</summary>
     public ConnectionSettings OfCluster() => this with { Root = "", Namespace = null, IsInNamespace = false };
@@ -115,6 +133,13 @@ internal sealed record ConnectionSettings
             // An operator wants to read the tree even without a quorum.
             AllowReadOnly = true,
         };
+        if (Route is { } route)
+        {
+            // The owner looks for new connections once a second.
+            options.ConnectTimeout = Timeout / 2;
+            options.ConnectCallback = cancellation => new(route.ConnectAsync(cancellation));
+        }
+
         foreach (CoordAuth auth in Auth)
         {
             options.Auth.Add(auth);

@@ -49,7 +49,10 @@ internal static class GlobalOptions
 
     /// <summary>All of them, in the order of the help.</summary>
     public static IReadOnlyList<Option> All { get; } =
-        [Servers, NamespaceOption.Option, Auth, Tls, Ca, Certificate, Key, Timeout, Json, Quiet];
+    [
+        Servers, DatabaseOption.Option, DatabaseOption.Application, NamespaceOption.Option, Auth, Tls, Ca, Certificate,
+        Key, Timeout, Json, Quiet,
+    ];
 
     /// <summary>Reads a time like <c>500ms</c>, <c>10s</c>, <c>2m</c>, <c>1h</c> or a number of seconds.</summary>
     /// <exception cref="CliException">It cannot be read.</exception>

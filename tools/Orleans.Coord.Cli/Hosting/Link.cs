@@ -143,7 +143,7 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
     private async Task<bool> AreAllRefusingAsync(Task connecting, CancellationToken cancellation)
     {
         TimeSpan wait = _patience;
-        while (await Task.WhenAny(connecting, Task.Delay(wait, cancellation)) != connecting
+        while (settings.Route is null && await Task.WhenAny(connecting, Task.Delay(wait, cancellation)) != connecting
             && !cancellation.IsCancellationRequested)
         {
             string?[] states = await Task.WhenAll(settings.Servers.Select(async server =>
@@ -161,6 +161,14 @@ internal sealed class Link(ConnectionSettings settings) : IAsyncDisposable
 
     private async Task<CliException> UnreachableAsync()
     {
+        if (settings.Route is not null)
+        {
+            return new(
+                $"The replica at {settings.ServerNames}, which owns the log, does not answer through the database. It "
+                + "may have crashed, be of release 0.6.0, or lack the rights to the table coord_message.",
+                ExitCode.Unreachable);
+        }
+
         string?[] states = await Task.WhenAll(settings.Servers.Select(
             server => Probe.WhyAsync(server, _between)));
         string?[] ofKey = await Task.WhenAll(settings.Servers.Select(

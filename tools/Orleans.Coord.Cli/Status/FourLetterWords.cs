@@ -25,7 +25,7 @@ internal static class FourLetterWords
         limit.CancelAfter(settings.WordTimeout);
         try
         {
-            using Socket socket = await Dialling.ConnectAsync(server.Host, server.Port, limit.Token);
+            using Socket socket = await settings.ConnectAsync(server, limit.Token);
             await using Stream stream = await EncryptAsync(new NetworkStream(socket), settings, server, limit.Token);
             if (settings is { IsInNamespace: true, Namespace: { } name })
             {

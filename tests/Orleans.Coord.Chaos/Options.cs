@@ -44,7 +44,8 @@ internal sealed record Options(string Silo, string Folder)
         + "[--application PROGRAM.dll] [--members N] [--further N] [--namespaces N] [--seconds N] [--recovery SECONDS] "
         + "[--seed N] [--faults NAME,NAME] [--links namespaces|proxies] [--trial chaos|soak|promises] "
         + "[--logs FOLDER] [--stock-client PROGRAM] [--holders PROGRAM.dll] [--stock-holders PROGRAM] "
-        + "[--machine quiet|busy] [--store redis|postgres|call] [--postgres-tables SCRIPT]";
+        + "[--machine quiet|busy] [--store redis|postgres|call] [--postgres-tables SCRIPT] "
+        + "[--postgres-programs FOLDER] [--pooler none|pgbouncer] [--ports open|closed]";
 
     public Shape Shape { get; init; }
 
@@ -65,6 +66,15 @@ internal sealed record Options(string Silo, string Folder)
 
     /// <summary>The script that makes Orleans' tables in a PostgreSQL; null if the silos make their own.</summary>
     public string? PostgresTables { get; init; }
+
+    /// <summary>The folder with PostgreSQL's programs.</summary>
+    public string PostgresPrograms { get; init; } = "";
+
+    /// <summary>Whether the silos reach their PostgreSQL through PgBouncer, in transaction mode.</summary>
+    public bool HasPooler { get; init; }
+
+    /// <summary>Whether a firewall keeps the silos from connecting to each other.</summary>
+    public bool ArePortsClosed { get; init; }
 
     /// <summary>Whether other work may starve the silos, so that a healthy holder may lose its session.</summary>
     public bool IsMachineBusy { get; init; }
@@ -150,6 +160,9 @@ internal sealed record Options(string Silo, string Folder)
                 "--stock-holders" => options with { StockHolders = value },
                 "--store" when value is "redis" or "postgres" or "call" => options with { Store = value },
                 "--postgres-tables" => options with { PostgresTables = value },
+                "--postgres-programs" => options with { PostgresPrograms = value },
+                "--pooler" when value is "none" or "pgbouncer" => options with { HasPooler = value == "pgbouncer" },
+                "--ports" when value is "open" or "closed" => options with { ArePortsClosed = value == "closed" },
                 "--machine" when value is "quiet" or "busy" => options with { IsMachineBusy = value == "busy" },
                 _ => throw new FormatException(Usage),
             };
@@ -168,6 +181,8 @@ internal sealed record Options(string Silo, string Folder)
                 throw new FormatException("Further silos need --shape application, and three members beside them."),
             { Shape: Shape.Standalone or Shape.Store } and ({ IsSoak: true } or { Namespaces.Count: > 0 }) =>
                 throw new FormatException("Namespaces and the soak need --shape program or application."),
+            { ArePortsClosed: true, Store: not "call" } =>
+                throw new FormatException("Only the silos of --store call work with closed ports."),
             _ => options,
         };
 

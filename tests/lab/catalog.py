@@ -17,6 +17,7 @@ PARTS = {
     "promises": "one holder and rising tokens on each way to run, under each fault of one silo",
     "chaos-coord": "half an hour of random faults on `coord up --cluster`",
     "chaos-app": "the same on an application with `UseCoordCluster`",
+    "closed-ports": "the promises and chaos with AddCoordPostgres, whose replicas reach only their database",
     "chaos-store": "20 minutes of the same on an application with the log in its PostgreSQL",
     "stores": "the log in grain storage, on PostgreSQL, PgBouncer, MariaDB, Redis and Azurite",
     "idle-store": "an hour in which the log in grain storage may not grow",

@@ -51,6 +51,11 @@ def find(program, package=None):
     return shutil.which(program) or str(_fetch(package or program, f"bin/{program}"))
 
 
+def newest_postgres():
+    """The folder with the programs of conda-forge's PostgreSQL, which is newer than Debian's."""
+    return _fetch("postgresql", "bin/postgres").parent
+
+
 def libraries(package, platform):
     """The folder with a package's libraries for another kind of machine, from conda-forge."""
     return _fetch(package, "lib", f"--platform={platform}")

@@ -19,7 +19,7 @@ internal sealed class PoolFaults(Ensemble ensemble, PostgresServer store)
     // A firewall forgets all connections. In the end it remembers them, and old writes arrive.
     private async Task<string> DarkenAsync(Dice dice)
     {
-        IReadOnlyList<Connection> connections = _network.ConnectionsTo(PostgresServer.Port);
+        IReadOnlyList<Connection> connections = _network.ConnectionsTo(store.ClientPort);
         connections.ToList().ForEach(connection => _network.Lose(connection, resets: false));
         await RequireServiceAsync("the connections went dark");
         _network.ForgetLosses();

@@ -17,6 +17,11 @@ internal sealed class Ensemble
         bool hasStore = options.Shape == Shape.Store;
         int hosts = options.Members + (hasStore || options.Shape == Shape.Kept ? 2 : 0);
         Network = options.HasHosts ? new NamespaceNetwork(hosts) : new ProxyNetwork(hosts);
+        if (options.ArePortsClosed)
+        {
+            ((NamespaceNetwork)Network).ClosePorts(options.Members);
+        }
+
         if (hosts > options.Members)
         {
             // Orleans' membership has a server of its own, because Orleans starts no silo without it.

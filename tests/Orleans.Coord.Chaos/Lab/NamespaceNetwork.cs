@@ -73,6 +73,21 @@ internal sealed class NamespaceNetwork : Network
         _cuts.Clear();
     }
 
+    /// <summary>Lets the first hosts connect to none of each other's ports, except that for clients.</summary>
+    public void ClosePorts(int silos)
+    {
+        for (int host = 1; host <= silos; host++)
+        {
+            Shell.Run(
+            [
+                "ip", "netns", "exec", Name(host), "nft",
+                "add table ip closed; add chain ip closed in { type filter hook input priority 0; }; "
+                    + $"add rule ip closed in iif eth0 ip saddr {Address(1)}-{Address(silos)} tcp flags == syn "
+                    + $"tcp dport != {ClientPort} drop",
+            ]);
+        }
+    }
+
     /// <summary>The established connections that other silos have opened to a port.</summary>
     public IReadOnlyList<Connection> ConnectionsTo(int port) =>
     [

@@ -8,22 +8,28 @@ namespace Orleans.Coord.Chaos.Lab;
 /// <param name="network">The hosts.</param>
 internal sealed class PostgresServer(int host, Options options, Network network) : IStoreServer
 {
-    public const int Port = 5432;
-
+    private const int Port = 5432;
     private const int StandbyPort = 5433;
-    private const string Programs = "/usr/lib/postgresql/15/bin";
+    private const int PoolerPort = 6432;
 
     private readonly Lock _gate = new();
     private Process? _primary;
     private Process? _standby;
+    private Process? _pooler;
 
     public int Host => host;
 
     public string Kind => options.Store;
 
+    /// <summary>Where the silos connect.</summary>
+    public int ClientPort => options.HasPooler ? PoolerPort : Port;
+
     /// <summary>That of the manual, with a pool that the database can fill for all silos at once.</summary>
-    public string ConnectionString => $"Host={Address};Username=coord;Database=postgres;Maximum Pool Size=15"
+    public string ConnectionString =>
+        $"Host={Address};Port={ClientPort};Username=coord;Database=postgres;Maximum Pool Size=15"
         + (Kind == "call" ? "" : ";Application Name=coord;No Reset On Close=true;Connection Lifetime=5");
+
+    private string Programs => options.PostgresPrograms;
 
     private string Address => network.ClientAddress(host).Host;
 
@@ -59,6 +65,8 @@ internal sealed class PostgresServer(int host, Options options, Network network)
                     Client("psql", Port, "--set=ON_ERROR_STOP=1", $"--file={script}", "postgres");
                 }
             }
+
+            _pooler ??= options.HasPooler ? LaunchPooler() : null;
         }
     }
 
@@ -113,6 +121,22 @@ internal sealed class PostgresServer(int host, Options options, Network network)
             Shell.Signal("QUIT", server.Id);
             server.WaitForExit();
         }
+    }
+
+    // It outlives the faults of its server, and ends with this program's namespace.
+    private Process LaunchPooler()
+    {
+        string settings = Path.Combine(options.Folder, "pgbouncer.ini");
+        File.WriteAllLines(
+            settings,
+            [
+                "[databases]", $"postgres = host={Address} port={Port} user=coord", "[pgbouncer]",
+                $"listen_addr = {Address}", $"listen_port = {PoolerPort}", "unix_socket_dir =", "auth_type = any",
+                "pool_mode = transaction", "max_client_conn = 500", "server_login_retry = 1",
+                $"logfile = {Path.Combine(options.Logs, "pgbouncer.log")}",
+            ]);
+        string[] words = [.. Launcher, "pgbouncer", "--quiet", settings];
+        return Process.Start(words[0], words[1..]);
     }
 
     private Process Launch(string folder, int port)

@@ -10,7 +10,7 @@ import sys
 from pathlib import Path
 
 from lab import suite
-from lab.scenarios.chaos import PROGRAMS, permitted, prepare, run
+from lab.scenarios.chaos import PROGRAMS, add_database_options, permitted, prepare, run
 
 SUITES = [
     suite.Suite("chaos", part="faults", minutes=90, long_options=["--seconds", "460"]),
@@ -29,10 +29,17 @@ SUITES = [
     # After a kill of all silos, Orleans may admit the new ones only at its next read of the table, a minute later.
     suite.Suite("chaos-store", part="chaos-store", minutes=60, alone="long",
                 options=["--shape", "store", "--recovery", "120"], long_options=["--seconds", "1200"]),
+    suite.Suite("chaos-closed", part="closed-ports", minutes=60, alone="long",
+                options=["--shape", "store", "--store", "call", "--closed", "--recovery", "120"],
+                long_options=["--seconds", "1200"]),
+    suite.Suite("chaos-closed-pgbouncer", part="closed-ports", minutes=60, alone="long",
+                options=["--shape", "store", "--store", "call", "--closed", "--pgbouncer", "--newest",
+                         "--recovery", "120"],
+                long_options=["--seconds", "1200"]),
     suite.Suite("soak", part="soak", minutes=90, alone="long",
                 options=["--shape", "application", "--members", "4", "--soak"], long_options=["--seconds", "3600"]),
 ]
-NEEDS = ["iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo"]
+NEEDS = ["iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo", "pgbouncer"]
 
 SIZES = {"standalone": [3, 5], "program": [5], "application": [6], "store": [4]}
 
@@ -69,6 +76,7 @@ def main():
                         help="run the silos of another checkout that is built, such as a release")
     parser.add_argument("--links", choices=["namespaces", "proxies"], action="append",
                         help="hosts and disks of their own, the default where permitted, or proxies between members")
+    add_database_options(parser)
     options = parser.parse_args()
     needed = PROGRAMS[options.shape]
     for program in needed if options.binaries else []:

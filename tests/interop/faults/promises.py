@@ -15,8 +15,14 @@ from pathlib import Path
 from lab import suite
 from lab.scenarios import chaos
 
-SUITES = [suite.Suite("promises", part="promises", minutes=90, short=True, alone="long", long_options=["--long"])]
-NEEDS = ["iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo", "redis-server", "libfaketime"]
+SUITES = [
+    suite.Suite("promises", part="promises", minutes=90, short=True, alone="long", long_options=["--long"]),
+    suite.Suite("promises-closed", part="closed-ports", minutes=40, alone="long",
+                options=["--shape", "call", "--long", "--closed", "--newest"]),
+    suite.Suite("promises-closed-pgbouncer", part="closed-ports", minutes=40, alone="long",
+                options=["--shape", "call", "--long", "--closed", "--pgbouncer"]),
+]
+NEEDS = ["iproute2", "e2fsprogs", "nftables", "strace", "python3-kazoo", "redis-server", "libfaketime", "pgbouncer"]
 
 WAYS = {"program": "a service", "application": "an Orleans cluster with disks", "store": "the log in a store",
         "kept": "an Orleans cluster with disks and its own clustering", "call": "AddCoordPostgres"}
@@ -43,6 +49,7 @@ if __name__ == "__main__":
     parser.add_argument("--seed", type=int, default=random.SystemRandom().randrange(1 << 32))
     parser.add_argument("--binaries", type=lambda text: Path(text).resolve(), metavar="CHECKOUT",
                         help="run the silos of another checkout that is built")
+    chaos.add_database_options(parser)
     parser.set_defaults(trial="promises", seconds=0, namespaces=0, further=0, recovery=180)
     options = parser.parse_args()
     if not options.long and not options.faults:

@@ -6,7 +6,7 @@ import subprocess
 import tempfile
 import unittest
 
-from lab import servers, tools
+from lab import postgres, servers, tools
 
 PROGRAM = servers.REPOSITORY / "tests/Orleans.Coord.Chaos/bin/Release/net11.0/coord-chaos.dll"
 STOCK_CLIENT = servers.REPOSITORY / "tests/lab/scenarios/stock_client.py"
@@ -28,6 +28,13 @@ def permitted():
         [*NAMESPACES, "true"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL).returncode == 0
 
 
+def add_database_options(parser):
+    parser.add_argument("--closed", action="store_true",
+                        help="with AddCoordPostgres: the silos cannot connect to each other")
+    parser.add_argument("--pgbouncer", action="store_true", help="PostgreSQL is behind PgBouncer")
+    parser.add_argument("--newest", action="store_true", help="the newest PostgreSQL of conda-forge")
+
+
 def run(options, shape, members, links):
     trial = options.trial
     logs = servers.REPOSITORY / f"artifacts/chaos/{trial}-{shape}-{members}-{links}-{options.seed}"
@@ -45,7 +52,9 @@ def run(options, shape, members, links):
                   "holders": servers.REPOSITORY / APPLICATION, "machine": "busy" if options.busy else "quiet"}
     if shape == "store" and options.store != "redis":
         tools.need("psql")
-        given["store"] = options.store
+        given |= {"store": options.store, "ports": "closed" if options.closed else "open",
+                  "pooler": "pgbouncer" if options.pgbouncer else "none",
+                  "postgres-programs": tools.newest_postgres() if options.newest else postgres.PROGRAMS}
     if shape == "store" and options.store == "postgres":
         given["postgres-tables"] = servers.REPOSITORY / "tests/lab/orleans_storage.sql"
     if shape == "application":

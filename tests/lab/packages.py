@@ -4,10 +4,13 @@ import os
 import shutil
 import subprocess
 import xml.etree.ElementTree as xml
+from pathlib import Path
 
 from lab import servers
 
-PACKAGES = servers.REPOSITORY / "artifacts" / "packages"
+# A folder with packages that are already made.
+GIVEN = os.environ.get("COORD_PACKAGES")
+PACKAGES = Path(GIVEN) if GIVEN else servers.REPOSITORY / "artifacts" / "packages"
 NAMES = [f"Orleans.Coord.{name}" for name in (
     "Grains.Abstractions", "Client.Grains", "Clustering", "Testing", "Aspire.Hosting", "Server", "Diagnostics",
     "Postgres", "Primitives", "Client", "Recipes", "Client.Hosting", "OpenTelemetry", "DistributedLock",
@@ -26,5 +29,6 @@ def version(name="Version", file="Directory.Build.props"):
 
 
 def pack():
-    shutil.rmtree(PACKAGES, ignore_errors=True)
-    run(["./coord", "pack"])
+    if not GIVEN:
+        shutil.rmtree(PACKAGES, ignore_errors=True)
+        run(["./coord", "pack"])

@@ -1,6 +1,6 @@
 """The grid survives what the default tree survives: dead connections between live silos, a full tree, a low disk.
 
-It runs on the machines of `own_cluster.py`. `--rounds` sets how often a silo is frozen.
+It runs on the machines of `lab/hosts.py`. `--rounds` sets how often a silo is frozen.
 """
 
 import contextlib

@@ -1,6 +1,6 @@
 """With default settings, no stranger reads or changes anything, and no member begins in a folder that will not last.
 
-It runs on the machines of `own_cluster.py`. Clients come from two of them: a friend, and a stranger.
+It runs on the machines of `lab/hosts.py`. Clients come from two of them: a friend, and a stranger.
 """
 
 import contextlib

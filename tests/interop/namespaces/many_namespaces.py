@@ -1,6 +1,6 @@
 """Three silos of 2 GiB carry 100 small namespaces, each with a session, a lock and a writer, through kills.
 
-It runs on the machines of `own_cluster.py`.
+It runs on the machines of `lab/hosts.py`.
 """
 
 import contextlib

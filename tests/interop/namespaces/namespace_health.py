@@ -1,4 +1,4 @@
-"""What operators see of namespaces, and what keeps them from harming one, on the machines of `own_cluster.py`.
+"""What operators see of namespaces, and what keeps them from harming one, on the machines of `lab/hosts.py`.
 
 The tests share four silos of `coord up --cluster`, or of an application. They run in their order, because the last one
 takes silos away.

@@ -18,19 +18,16 @@ ENGINE = {"Client": ("Jute", "Net"), "Clustering": ("Membership",),
 NEEDED = {
     "Aspire": "OpenTelemetry.Api.ProviderBuilderExtensions",
     "Aspire.Hosting": "Aspire.Hosting",
-    "Client": "Microsoft.Extensions.Logging.Abstractions System.Diagnostics.DiagnosticSource",
     "Client.Grains": "Microsoft.Orleans.Client",
-    "Client.Hosting": "Cronos Microsoft.Extensions.Configuration Microsoft.Extensions.Diagnostics.HealthChecks "
-                      "Microsoft.Extensions.Hosting.Abstractions",
+    "Client.Hosting": "Cronos Microsoft.Extensions.Configuration Microsoft.Extensions.Diagnostics.HealthChecks",
     "Clustering": "Microsoft.Orleans.Reminders Microsoft.Orleans.Server",
     "DistributedLock": "DistributedLock.Core",
     "Grains.Abstractions": "Microsoft.Orleans.Sdk",
     "OpenTelemetry": "OpenTelemetry.Api",
     "Postgres": "Npgsql",
     "RateLimiting": "System.Threading.RateLimiting",
-    "Recipes": "Microsoft.Extensions.Logging.Abstractions",
     "Server": "Microsoft.Orleans.Connections.Security Microsoft.Orleans.Server",
-    "ServiceDiscovery": "Microsoft.Extensions.Hosting.Abstractions Microsoft.Extensions.ServiceDiscovery",
+    "ServiceDiscovery": "Microsoft.Extensions.ServiceDiscovery",
     "Testing": "Microsoft.Orleans.TestingHost",
 }
 PROJECT = """<Project Sdk="Microsoft.NET.Sdk">

@@ -2,6 +2,7 @@
 # mypy: allow-untyped-calls
 
 import contextlib
+import itertools
 import random
 import selectors
 import socket
@@ -147,7 +148,7 @@ class Applications(Silos):
 
 def singleton_on(cluster: Applications, wanted: set[int], silos: int = 4) -> int:
     """Stops silos until one of the wanted ones has the singleton, and all run. Returns that one."""
-    while True:
+    for attempt in itertools.count(1):
         cluster.start(*range(silos))
         number = cluster.next_to("beat", "singleton", time.monotonic())[0]
         if number in wanted:
@@ -155,7 +156,8 @@ def singleton_on(cluster: Applications, wanted: set[int], silos: int = 4) -> int
             since, silo = time.monotonic(), cluster.silos[number]
             silo.wait(lambda: len(silo.said("beat", "singleton", since)) > 20, "the singleton to work")
             return number
-        cluster.silos[number].stop()
+        # Each start gives a silo a new rank for the singleton. A wanted one with a poor rank might never get it.
+        cluster.silos[number if attempt % 4 else min(wanted)].stop()
         # It stays away until another silo has the singleton, or it could get it back.
         cluster.next_to("beat", "singleton", time.monotonic())
 

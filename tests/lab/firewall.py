@@ -10,9 +10,13 @@ from contextlib import contextmanager
 _INSIDE = "COORD_OWN_NETWORK"
 
 
+def has_own_network() -> bool:
+    return os.environ.get(_INSIDE) == str(os.getpid())
+
+
 def enter_own_network() -> bool:
     """Runs this program again in a network namespace of its own. Returns False where that is not permitted."""
-    if os.environ.get(_INSIDE) == str(os.getpid()):
+    if has_own_network():
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
         return True
     if os.geteuid() != 0 or not shutil.which("nft") \
@@ -46,7 +50,7 @@ def diverted(address: str, to: str) -> Iterator[None]:
 
 @contextmanager
 def _rules(hook: str, *rules: str) -> Iterator[None]:
-    assert os.environ.get(_INSIDE) == str(os.getpid()), "a firewall needs enter_own_network()"
+    assert has_own_network(), "a firewall needs enter_own_network()"
     table = f"ip lab{os.urandom(4).hex()}"
     subprocess.run(["nft", f"add table {table}; add chain {table} wall {{ type {hook}; }}; "
                     + "; ".join(f"add rule {table} wall {rule}" for rule in rules)], check=True)

@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import os
 import re
 import socket
 import subprocess
@@ -125,7 +126,8 @@ def test_later() -> None:
         assert database.ask("SELECT count(*) FROM coord_silo") == "2", "a replica had to join again"
         first.stop()
         second.await_line("^holds the lock")
-        assert not replicas.complaints(), replicas.complaints()
+        # It is worth a warning that a firewall has swallowed a connection.
+        assert all("[1120]" in line for line in replicas.complaints()), replicas.complaints()
 
 
 @suite.long_only
@@ -170,7 +172,8 @@ def test_script() -> None:
 def test_dump() -> None:
     """a copy by a dump waits while the original's replica runs, and then goes on with higher tokens"""
     settings = "Coord:SessionTimeout=00:00:10", "Coord:MaxSessionTimeoutMs=10000"
-    with databases.Call() as original, databases.Call() as copy, Replicas(original.connection, *settings) as replicas:
+    with databases.Call(os.devnull) as original, databases.Call(os.devnull) as copy, \
+            Replicas(original.connection, *settings) as replicas:
         old = replicas.holder(0)
         original.save(replicas.folder / "dump")
         copy.load(replicas.folder / "dump")
@@ -210,7 +213,6 @@ def test_full() -> None:
 def test_way_back() -> None:
     """the last release runs beside this one, and takes over again after the head has moved"""
     previous = releases.program_of(releases.PREVIOUS, "tests/Postgres.Application", "Postgres.Application")
-    port = servers.free_port()
     with databases.Call() as database, Replicas(database.connection) as replicas:
         def start_previous() -> applications.Process:
             process = replicas.enter_context(
@@ -222,15 +224,12 @@ def test_way_back() -> None:
         old = start_previous()
         old.await_line("^holds the lock")
         database.query("UPDATE coord_record SET modified = now() - interval '1 month' WHERE state_name = 'coord.key'")
-        new = replicas.launch(0, f"Coord:ClientPort={port}")
-        new.await_line("^started")
+        (new,) = replicas.start(0)
         old.stop()
         new.await_line("^holds the lock")
         again = start_previous()
-        with contextlib.closing(zkwire.Client(port)) as client:
-            for _ in range(2100):
-                client.must(zkwire.put("/", b""))
-        assert database.ask("SELECT count(*) > 0 FROM coord_record WHERE key LIKE '%/head-%'") == "t"
+        while database.ask("SELECT count(*) FROM coord_record WHERE key LIKE '%/head-%'") == "0":
+            coord(database.connection, "bench", "--clients", "1", "--depth", "1", "--znodes", "500")
         new.stop()
         again.await_line("^holds the lock")
         again.await_line("^tick", len(again.lines))
@@ -245,7 +244,8 @@ if __name__ == "__main__":
     parser.add_argument("--newest", action="store_true", help="on the newest PostgreSQL of conda-forge")
     options = parser.parse_args()
     # These need the machine's network, which the tests give up.
-    servers.build(PROGRAM, COORD)
+    if not firewall.has_own_network():
+        servers.build(PROGRAM, COORD)
     if options.long:
         releases.program_of(releases.PREVIOUS, "tests/Postgres.Application", "Postgres.Application")
     if options.newest:

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Orleans.Coord.Replication.Owner;
 
 /// <summary>
@@ -30,9 +28,9 @@ internal sealed record Upgrade(byte Level, long SinceMs)
 
     /// <summary>Reads the last words of an <see cref="OwnerNote"/>; null if they are something else.</summary>
     public static Upgrade? Parse(string[] words) => words is [var level, var since, ..]
-        && byte.TryParse(level, out byte number) && long.TryParse(since, CultureInfo.InvariantCulture, out long ms)
+        && byte.TryParse(level, out byte number) && long.TryParse(since, out long ms)
             ? new(number, ms)
             : null;
 
-    public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{Level} {SinceMs}");
+    public override string ToString() => $"{Level} {SinceMs}";
 }

@@ -19,7 +19,7 @@ internal sealed class Ensemble
         Network = options.HasHosts ? new NamespaceNetwork(hosts) : new ProxyNetwork(hosts);
         if (options.ArePortsClosed)
         {
-            ((NamespaceNetwork)Network).ClosePorts(options.Members);
+            NamespaceNetwork.ClosePorts(options.Members);
         }
 
         if (hosts > options.Members)

@@ -74,7 +74,7 @@ internal sealed class NamespaceNetwork : Network
     }
 
     /// <summary>Lets the first hosts connect to none of each other's ports, except that for clients.</summary>
-    public void ClosePorts(int silos)
+    public static void ClosePorts(int silos)
     {
         for (int host = 1; host <= silos; host++)
         {

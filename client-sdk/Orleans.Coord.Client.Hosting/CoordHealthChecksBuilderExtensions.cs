@@ -67,10 +67,10 @@ public static class CoordHealthChecksBuilderExtensions
         IEnumerable<string>? tags = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
-        builder.Services.AddSingleton(new SingletonsHealthCheck.Added());
+        builder.Services.AddCoordWork().AddSingleton(new SingletonsHealthCheck.Added());
         return builder.Add(new HealthCheckRegistration(
             name,
-            static provider => new SingletonsHealthCheck(provider.GetService<WorkHost>()),
+            static provider => new SingletonsHealthCheck(provider.GetRequiredService<WorkHost>()),
             failureStatus ?? HealthStatus.Degraded,
             tags));
     }

@@ -134,12 +134,11 @@ public static class CoordServiceCollectionExtensions
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IHostedService, ConfigurationLogging>());
         services.AddKeyedSingleton(key, (provider, _) => create(provider));
         services.AddKeyedSingleton(key, (provider, _) => new CoordServiceDirectory(SourceOf(provider, key)));
-        services.AddKeyedSingleton(key, (provider, _) => CoordJobs.Of(SourceOf(provider, key), provider, key));
+        services.AddCoordWork(key);
         services.AddKeyedSingleton(key, (provider, _) => new CoordNamespaces(SourceOf(provider, key).Options));
         if (key is null)
         {
             services.TryAddSingleton<CoordHealthCheck>();
-            services.AddCoordWork();
         }
     }
 

@@ -40,4 +40,7 @@ internal static partial class HostingLog
     [LoggerMessage(10, LogLevel.Warning,
         "Could not read the last configuration from {File}. The application cannot start with it")]
     public static partial void FileUnread(ILogger logger, string file, Exception error);
+
+    [LoggerMessage(11, LogLevel.Warning, "{Candidate} has thrown after it was told to stop leading at {Path}")]
+    public static partial void Stopped(ILogger logger, string candidate, string path, Exception error);
 }

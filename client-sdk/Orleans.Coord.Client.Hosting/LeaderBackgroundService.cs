@@ -85,11 +85,19 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
     {
         TimeProvider clock = source.Options.TimeProvider;
         var pace = new TermPace();
-        while (!stop.IsCancellationRequested)
+        try
         {
-            long began = clock.GetTimestamp();
-            await StandAsync(stop).ConfigureAwait(false);
-            await Task.Delay(pace.DelayAfter(clock.GetElapsedTime(began)), clock, stop).ConfigureAwait(false);
+            while (!stop.IsCancellationRequested)
+            {
+                long began = clock.GetTimestamp();
+                await StandAsync(stop).ConfigureAwait(false);
+                await Task.Delay(pace.DelayAfter(clock.GetElapsedTime(began)), clock, stop).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            // A service that does not stand does not fail.
+            Status.Recovered();
         }
     }
 
@@ -140,6 +148,11 @@ public abstract class LeaderBackgroundService(CoordDataSource source, string pat
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
             // The application stops, or goes on standby.
+        }
+        catch (Exception e) when (stop.IsCancellationRequested)
+        {
+            // Work that was told to stop may throw anything, as a database's driver does. That is no failure.
+            HostingLog.Stopped(_log, _candidate, path, e);
         }
         catch (OperationCanceledException) when (lost.IsCancellationRequested)
         {

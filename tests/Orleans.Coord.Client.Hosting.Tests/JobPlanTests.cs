@@ -1,4 +1,5 @@
 using System.Globalization;
+using Microsoft.Extensions.Configuration;
 
 namespace Orleans.Coord.Client.Hosting.Tests;
 
@@ -27,13 +28,37 @@ public sealed class JobPlanTests
                 state = Stored(Schedule(schedule).WithSchedule(state, At(time)));
             }
 
+            // A host of 0.6.0 knows only this field, and must not run the new schedule for the past.
+            Assert.Equal(At(time), state.After);
             JobSchedule job = Schedule(schedules[^1], options);
             Assert.Equal(runs.Select(At), RunAll(job, ref state, At(time)));
             Assert.True(state.Next > At(time));
             DateTimeOffset next = state.Next!.Value;
             Assert.Equal([next], RunAll(job, ref state, next));
-            Assert.Equal((null, null), (state.Former, state.Since));
+            Assert.Null(state.Former);
         }
+    }
+
+    [Theory]
+    [InlineData("0 13 * * *", 15)]
+    [InlineData("0 16 * * *", 16)]
+    [InlineData("30 * * * *", 14)]
+    [InlineData("0 13 1 1 *", 13)]
+    public void A_release_keeps_the_old_time_only_in_place_of_a_new_one_that_has_passed(string schedule, int hour)
+    {
+        JobState state = Schedule("0 15 * * *").Adopt(null, At("12:00"));
+        Assert.Equal(hour, Schedule(schedule).Adopt(state, At("14:00"), since: At("14:00")).Next!.Value.Hour);
+    }
+
+    [Fact]
+    public void Withdrawing_a_run_by_hand_twice_leaves_a_request_from_code()
+    {
+        var order = new JobOrder("ann", At("12:00"));
+        JobState seen = Schedule("@daily").Adopt(null, order.At).Obey(JobAction.Request, order, null)!
+            .Obey(JobAction.Run, order, null)!;
+        JobState state = seen.Obey(JobAction.Withdraw, order, seen.Seen)!;
+        Assert.Null(state.Obey(JobAction.Withdraw, order, seen.Seen));
+        Assert.Null(state.Obey(JobAction.Withdraw, order, state.Seen)!.Asked);
     }
 
     [Fact]
@@ -71,6 +96,18 @@ public sealed class JobPlanTests
             [0, 5, 15],
             FailAll(Schedule("0 13 * * *", new() { RetryDelay = TimeSpan.FromSeconds(5) })).Select(
                 one => one.TotalSeconds));
+    }
+
+    [Theory]
+    [InlineData("Timeout", "00:10:00", true)]
+    [InlineData("Retries", "2", false)]
+    [InlineData("RetryDelay", "00:00:01", false)]
+    public void Options_from_the_configuration_keep_the_further_retries_unless_it_names_one_of_the_two(
+        string setting, string value, bool keeps)
+    {
+        var options = new CoordJobOptions();
+        new ConfigurationBuilder().AddInMemoryCollection([new(setting, value)]).Build().Bind(options);
+        Assert.Equal(keeps, options.HasDefaultRetries);
     }
 
     [Fact]

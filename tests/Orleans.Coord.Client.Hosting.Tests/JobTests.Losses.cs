@@ -22,24 +22,25 @@ public sealed partial class JobTests
         Assert.Equal(Hour(13).AddDays(1), (await Jobs.GetAsync(Name, Acme))!.NextRunAt);
     }
 
-    [Fact]
-    public async Task A_rolling_release_that_moves_a_daily_job_to_an_earlier_hour_runs_it_that_day()
+    [Theory]
+    [InlineData("13:50", 14)]
+    [InlineData("14:05", 15)]
+    public async Task A_rolling_release_that_moves_a_daily_job_to_an_earlier_hour_runs_it_that_day(
+        string start, int hour)
     {
         await using Running old = await StartAsync("0 15 * * *");
         await NextIsAsync(Hour(15));
-
-        // The first new replica is gone again before the old one, and the second starts after the new hour.
-        await using (await StartAsync("0 14 * * *"))
-        {
-            await ChildrenAsync($"{Path}/runners", 2);
-        }
-
-        _clock.SetUtcNow(At("2030-03-29 14:10"));
-        await using Running second = await StartAsync("0 14 * * *");
+        _clock.SetUtcNow(At($"2030-03-29 {start}"));
+        await using Running next = await StartAsync("0 14 * * *");
         await ChildrenAsync($"{Path}/runners", 2);
+        _clock.SetUtcNow(At("2030-03-29 14:10"));
         await old.Host.StopAsync();
-        await RanAsync(Hour(14), "succeeded");
+        await Eventually.TrueAsync(async () => (await Jobs.GetAsync(Name))!.Schedule == "0 14 * * *", "the new one");
+
+        _clock.SetUtcNow(Hour(hour).AddMinutes(10));
+        await RanAsync(Hour(hour), "succeeded");
         await NextIsAsync(Hour(14).AddDays(1));
+        Assert.Single(_journal.Runs);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -72,6 +73,32 @@ public sealed class StandbyTests : WithHosts
                 (await RecordsAsync()).Count(static one => one.Leaders is [{ Leads: true, Error: not null }]) == 1,
             "one says that it leads");
         Assert.False(ann.Get<IHostApplicationLifetime>().ApplicationStopping.IsCancellationRequested);
+    }
+
+    [Fact]
+    public async Task A_leader_service_on_a_keyed_client_obeys_standby_and_may_throw_anything_then()
+    {
+        Seen.Work = static async (_, _, lost) =>
+        {
+            await Task.Delay(Timeout.Infinite, lost).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw new IOException("The query was cancelled");
+        };
+        HostApplicationBuilder builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddInMemoryCollection();
+        builder.Services.AddSingleton<ILoggerFactory>(Log)
+            .AddKeyedCoordClient("other", options =>
+            {
+                PatientClient.Configure(options);
+                options.ConnectionString = Server.ConnectionString;
+            })
+            .AddHostedService(all => new Feed(all.GetRequiredKeyedService<CoordDataSource>("other"), new("ann", Seen)));
+        await using var ann = new TestHost(builder.Build());
+        await ann.Host.StartAsync();
+        await Seen.SharesAsync("ann 1");
+        ann.SetStandby("true");
+        await ChildrenAsync("/feed", 0);
+        Assert.Equal((true, 0), (Log.Has(11, "The query was cancelled"), Log.Count(4)));
+        Assert.Null(Assert.Single(ann.Get<WorkHost>().Leaders).Error);
     }
 
     private static void AddFeed(IServiceCollection all) => all.AddHostedService<Feed>();

@@ -16,8 +16,8 @@ public enum MissedOccurrences
 /// <summary>How a job runs. Give it the same options in all processes.</summary>
 public sealed class CoordJobOptions
 {
-    private int? _retries;
-    private TimeSpan? _retryDelay;
+    private readonly Choice<int> _retries = new(2);
+    private readonly Choice<TimeSpan> _retryDelay = new(TimeSpan.FromSeconds(1));
 
     /// <summary>
     /// The id of the application that owns the job's name. A host with another id does not start. Null, the default,
@@ -52,15 +52,15 @@ public sealed class CoordJobOptions
     /// </summary>
     public int Retries
     {
-        get => _retries ?? 2;
-        set => _retries = value;
+        get => _retries.Value;
+        set => _retries.Value = value;
     }
 
     /// <summary>The wait before the first retry. It doubles with each further one, up to a day. Default 1 s.</summary>
     public TimeSpan RetryDelay
     {
-        get => _retryDelay ?? TimeSpan.FromSeconds(1);
-        set => _retryDelay = value;
+        get => _retryDelay.Value;
+        set => _retryDelay.Value = value;
     }
 
     /// <summary>
@@ -82,5 +82,31 @@ public sealed class CoordJobOptions
     public string? ClientKey { get; set; }
 
     /// <summary>Whether exceptions get further retries.</summary>
-    internal bool HasDefaultRetries => _retries is null && _retryDelay is null;
+    internal bool HasDefaultRetries => !_retries.IsChosen && !_retryDelay.IsChosen;
+
+    // An option that knows whether the user has set it. For each property that its section lacks, the configuration's
+    // binder reads the value and writes it back. That is no choice.
+    private sealed class Choice<T>(T value)
+        where T : IEquatable<T>
+    {
+        private T _value = value;
+        private bool _wasRead;
+
+        public bool IsChosen { get; private set; }
+
+        public T Value
+        {
+            get
+            {
+                _wasRead = true;
+                return _value;
+            }
+
+            set
+            {
+                IsChosen |= !_wasRead || !value.Equals(_value);
+                (_value, _wasRead) = (value, false);
+            }
+        }
+    }
 }

@@ -14,7 +14,7 @@ internal static class JobPlan
     /// <param name="job">The runner's schedule.</param>
     /// <param name="state">The stored state; null if there is none.</param>
     /// <param name="now">The time.</param>
-    /// <param name="since">When a host first had the schedule; null for now.</param>
+    /// <param name="since">For a schedule that comes with a release, since when this host has had it.</param>
     public static JobState Adopt(
         this JobSchedule job, JobState? state, DateTimeOffset now, DateTimeOffset? since = null)
     {
@@ -49,16 +49,25 @@ internal static class JobPlan
             return state;
         }
 
-        var old = new FormerSchedule(state.Schedule, state.TimeZone, state.Since, Until: now);
-        bool wasDue = job.HasDue(old, state.After) ?? state.Next <= now;
-        IReadOnlyList<FormerSchedule> former = wasDue ? [.. state.Former ?? [], old] : state.Former ?? [];
-        state = job.WithoutSpentSchedules(state with
+        DateTimeOffset after = JobState.Later(state.After, since < now ? since : now);
+        var old = new FormerSchedule(state.Schedule, state.TimeZone, state.After, Until: now);
+        DateTimeOffset? oldNext = job.TryRead(old) is { } schedule ? schedule.FirstAfter(state.After) : state.Next;
+
+        // A release that moves a daily job from 03:00 to 02:00 may come at 02:30. The job would run at neither time, so
+        // it runs at the old one once more. Whoever changes a key's schedule chooses the moment.
+        if (since is not null && now < oldNext && job.FirstAfter(
+            state.After) <= after && oldNext < job.FirstAfter(after))
+        {
+            old = old with { Until = oldNext.Value };
+        }
+
+        state = state with
         {
             Schedule = job.Text,
             TimeZone = job.TimeZone,
-            Former = [.. former.TakeLast(MaxFormer)],
-            Since = since < now ? since : now,
-        });
+            After = after,
+            Former = oldNext <= old.Until ? [.. (state.Former ?? []).TakeLast(MaxFormer - 1), old] : state.Former,
+        };
         return state.Last is { IsOpen: true } ? state : job.WithNext(state, now);
     }
 
@@ -120,7 +129,7 @@ internal static class JobPlan
         JobOrder? order = state.Requested ?? state.Asked;
         if (state is { Paused: null, Next: { } due } && due <= now && !(order?.At < due))
         {
-            return job.WithoutSpentSchedules(state with { After = due }).Begin(run with { ScheduledFor = due });
+            return job.DoneUpTo(due, state).Begin(run with { ScheduledFor = due });
         }
 
         return (state with { Requested = null, Asked = null }).Begin(run with
@@ -181,14 +190,17 @@ internal static class JobPlan
         return TimeSpan.FromTicks((long)Math.Min(first * Math.Pow(2, failures - 1), longest));
     }
 
-    // Once nothing is due under a former schedule, the time up to the start of the current one is done with.
-    private static JobState WithoutSpentSchedules(this JobSchedule job, JobState state)
+    // An occurrence stands for all earlier ones, under whichever schedule.
+    private static JobState DoneUpTo(this JobSchedule job, DateTimeOffset occurrence, JobState state)
     {
-        FormerSchedule[] left = [.. (state.Former ?? []).Where(former => job.HasDue(former, state.After)
-            ?? state.After < former.Until)];
-        return left.Length > 0
-            ? state with { Former = left }
-            : state with { Former = null, Since = null, After = JobState.Later(state.After, state.Since) };
+        FormerSchedule[] left =
+        [
+            .. from former in state.Former ?? []
+               let after = JobState.Later(former.After, occurrence)
+               where job.TryRead(former)?.FirstAfter(after) <= former.Until
+               select former with { After = after },
+        ];
+        return state with { After = JobState.Later(state.After, occurrence), Former = left is [] ? null : left };
     }
 
     // The further retries of the default are for exceptions, so they neither add to those of crashes nor use them up.

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
@@ -62,11 +60,13 @@ internal sealed class JobRunner : WorkKey, IJobRunner
 
     public override async Task<WorkEnd> AttemptAsync(WorkAttempt attempt)
     {
+        // Only the leader's schedule is in the state. In a rolling release that is the old one for a while, and the
+        // time of this host's may pass meanwhile.
+        _since ??= _job.Now;
         CancellationToken stop = attempt.Stop.Token;
         try
         {
             CoordClient client = await _job.Source.WaitForConnectedAsync(stop).ConfigureAwait(false);
-            _since ??= await AnnounceScheduleAsync(client, stop).ConfigureAwait(false);
             await new CoordElection(client, _job.RunnersPath, _job.Host.Candidate).RunOrWithdrawAsync(
                 client, (leadership, lost) => LeadAsync(attempt, client, (HeldZnode)leadership, lost), stop)
                 .ConfigureAwait(false);
@@ -81,46 +81,6 @@ internal sealed class JobRunner : WorkKey, IJobRunner
         }
 
         return WorkEnd.Term;
-    }
-
-    // Only the leader's schedule is in the state. In a rolling release that is the old one for a while, and the time of
-    // the new one may pass meanwhile. So the first host that has a new schedule notes since when.
-    private async Task<DateTimeOffset> AnnounceScheduleAsync(CoordClient client, CancellationToken stop)
-    {
-        string path = $"{_job.Path}/{JobState.Coming}";
-        var own = new ComingSchedule(_schedule.Text, _schedule.TimeZone, _job.Now);
-        ZnodeData?[] stored = await Task.WhenAll(client.ReadAsync(_job.Path, stop), client.ReadAsync(path, stop))
-            .ConfigureAwait(false);
-        ComingSchedule? noted = Parse(stored[1]);
-        bool isNoted = noted == own with { Since = noted?.Since ?? default };
-        if (JobState.Parse(stored[0], _job.Path) is { } state && !_schedule.IsThatOf(state))
-        {
-            if (isNoted)
-            {
-                return noted!.Since;
-            }
-
-            byte[] note = JsonSerializer.SerializeToUtf8Bytes(own, JobJson.Default.ComingSchedule);
-            await new CoordValue(client, path).SetAsync(note, cancellationToken: stop).ConfigureAwait(false);
-        }
-        else if (isNoted)
-        {
-            await client.TryDeleteAsync(path, cancellationToken: stop).ConfigureAwait(false);
-        }
-
-        return own.Since;
-
-        static ComingSchedule? Parse(ZnodeData? node)
-        {
-            try
-            {
-                return node is null ? null : JsonSerializer.Deserialize(node.Data.Span, JobJson.Default.ComingSchedule);
-            }
-            catch (JsonException)
-            {
-                return null;
-            }
-        }
     }
 
     private async Task LeadAsync(WorkAttempt attempt, CoordClient client, HeldZnode leadership, CancellationToken lost)

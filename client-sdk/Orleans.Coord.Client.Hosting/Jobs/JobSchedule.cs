@@ -103,24 +103,27 @@ internal sealed class JobSchedule
     public DateTimeOffset? Next(JobState state, DateTimeOffset now)
     {
         DateTimeOffset?[] found =
-        [
-            NextAfter(JobState.Later(state.After, state.Since), now),
-            .. (state.Former ?? []).Select(former => DueUnder(former, state.After, now)),
-        ];
+            [NextAfter(state.After, now), .. (state.Former ?? []).Select(former => NextUnder(former, now))];
         return Options.Missed == MissedOccurrences.All
             ? found.Min()
             : found.Where(time => time <= now).Max() ?? found.Min();
     }
 
-    /// <summary>Whether a former schedule has an occurrence that was not claimed or left out.</summary>
-    /// <param name="former">The schedule.</param>
-    /// <param name="after">Everything up to here is done, or was left out.</param>
-    /// <returns>Null if this host cannot read the schedule.</returns>
-    public bool? HasDue(FormerSchedule former, DateTimeOffset after) => TryRead(former) is { } schedule
-        ? schedule.FirstAfter(JobState.Later(after, former.Since)) <= former.Until
-        : null;
+    /// <summary>The first occurrence after a time; null if there is none.</summary>
+    public DateTimeOffset? FirstAfter(DateTimeOffset after) => _cron?.GetNextOccurrence(after, _zone);
 
-    private DateTimeOffset? FirstAfter(DateTimeOffset after) => _cron?.GetNextOccurrence(after, _zone);
+    /// <summary>An earlier schedule with this one's options; null if this host cannot read it.</summary>
+    public JobSchedule? TryRead(FormerSchedule former)
+    {
+        try
+        {
+            return Stored(former.Schedule, former.TimeZone, Options);
+        }
+        catch (FormatException)
+        {
+            return null;
+        }
+    }
 
     private DateTimeOffset? NextAfter(DateTimeOffset after, DateTimeOffset now)
     {
@@ -128,11 +131,10 @@ internal sealed class JobSchedule
         return first <= now ? DueAmong(first.Value, now, now) ?? FirstAfter(now) : first;
     }
 
-    private DateTimeOffset? DueUnder(FormerSchedule former, DateTimeOffset after, DateTimeOffset now) =>
-        TryRead(former) is { } schedule && schedule.FirstAfter(JobState.Later(after, former.Since)) is { } first
-            && first <= former.Until
-                ? schedule.DueAmong(first, former.Until, now)
-                : null;
+    private DateTimeOffset? NextUnder(FormerSchedule former, DateTimeOffset now) =>
+        TryRead(former) is { } schedule && schedule.FirstAfter(former.After) is { } first && first <= former.Until
+            ? schedule.DueAmong(first, former.Until, now)
+            : null;
 
     // Which of the occurrences from the oldest up to a time runs next; null if all are left out.
     private DateTimeOffset? DueAmong(DateTimeOffset oldest, DateTimeOffset until, DateTimeOffset now)
@@ -144,18 +146,6 @@ internal sealed class JobSchedule
 
         DateTimeOffset newest = Newest(oldest, until);
         return Options.Missed == MissedOccurrences.Once || now - newest <= Options.MaxLateness ? newest : null;
-    }
-
-    private JobSchedule? TryRead(FormerSchedule former)
-    {
-        try
-        {
-            return Stored(former.Schedule, former.TimeZone, Options);
-        }
-        catch (FormatException)
-        {
-            return null;
-        }
     }
 
     // Looks ever further back, because a long outage of a frequent job has millions of occurrences.

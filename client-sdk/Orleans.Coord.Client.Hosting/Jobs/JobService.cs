@@ -18,7 +18,7 @@ internal sealed class JobService : WorkService
             return;
         }
 
-        var lastTries = new LastTries();
+        var lastTries = new LastTries(TimeProvider.System);
         foreach (IGrouping<string?, AddedJob> added in
             services.GetServices<AddedJob>().GroupBy(static job => job.Options.ClientKey))
         {

@@ -27,9 +27,6 @@ internal sealed record JobState(
     /// <summary>The name of a job's child that has a lock for each key that is running.</summary>
     public const string Runs = "runs";
 
-    /// <summary>The name of a job's child that says since when some host has had a new schedule.</summary>
-    public const string Coming = "schedule";
-
     /// <summary>The name, among the jobs, of the list of their hosts.</summary>
     public const string Hosts = "#hosts";
 
@@ -60,11 +57,8 @@ internal sealed record JobState(
     /// <summary>The first of the requests from code that no first attempt has followed yet.</summary>
     public JobOrder? Asked { get; init; }
 
-    /// <summary>Earlier schedules whose due occurrences have not run yet, the oldest first.</summary>
+    /// <summary>Earlier schedules that have occurrences left to run, the oldest first.</summary>
     public IReadOnlyList<FormerSchedule>? Former { get; init; }
-
-    /// <summary>From when the schedule counts, while <see cref="Former"/> keeps <see cref="After"/> back.</summary>
-    public DateTimeOffset? Since { get; init; }
 
     /// <summary>How many runs were asked for.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -79,7 +73,7 @@ internal sealed record JobState(
 
     /// <summary>What an order can depend on: the runs that were asked for, and the pause.</summary>
     [JsonIgnore]
-    public string Seen => $"{Requests}-{Paused?.At.UtcTicks}";
+    public string Seen => $"{Requests}-{(Requested is null ? "" : "r-")}{Paused?.At.UtcTicks}";
 
     /// <summary>Whether the newest occurrence that has ended did not succeed.</summary>
     [JsonIgnore]
@@ -96,8 +90,7 @@ internal sealed record JobState(
 
     /// <summary>The latest time that it takes for past. Only a wrong clock puts that into the future.</summary>
     [JsonIgnore]
-    public DateTimeOffset Reached =>
-        Later(Later(After, Since), Last is { Outcome: JobOutcomes.Retrying } run ? run.EndedAt : null);
+    public DateTimeOffset Reached => Later(After, Last is { Outcome: JobOutcomes.Retrying } run ? run.EndedAt : null);
 
     public static DateTimeOffset Later(DateTimeOffset one, DateTimeOffset? other) => other > one ? other.Value : one;
 
@@ -196,7 +189,6 @@ internal sealed record JobState(
             Next = Last is { IsUnderWay: true } ? null : order.At,
             Last = Last is { IsOpen: true, EndedAt: not null } ? Last with { EndedAt = order.At } : Last,
             Former = null,
-            Since = null,
         },
         _ => null,
     };
@@ -207,6 +199,8 @@ internal sealed record JobState(
     /// <summary>Whether somebody else has given an order of the same kind since the operator looked.</summary>
     public bool IsOutdated(JobAction action, string? seen) => seen is not null && action switch
     {
+        // Once the run by hand that was seen has gone, a withdrawal would take a request from code in its place.
+        JobAction.Withdraw when seen.Contains('r', StringComparison.Ordinal) && Requested is null => true,
         JobAction.Run or JobAction.Withdraw => seen.Split('-')[0] != Seen.Split('-')[0],
         JobAction.Resume => seen.Split('-')[^1] != Seen.Split('-')[^1],
         _ => false,
@@ -263,11 +257,12 @@ internal enum JobAction
     Rewind,
 }
 
-/// <summary>A schedule that a job or key had after <paramref name="Since"/>, up to <paramref name="Until"/>.</summary>
-internal sealed record FormerSchedule(string Schedule, string TimeZone, DateTimeOffset? Since, DateTimeOffset Until);
-
-/// <summary>A schedule that a job's state does not have yet, and since when some host has had it.</summary>
-internal sealed record ComingSchedule(string Schedule, string TimeZone, DateTimeOffset Since);
+/// <summary>What is left to run of an earlier schedule.</summary>
+/// <param name="Schedule">The cron expression.</param>
+/// <param name="TimeZone">Its time zone.</param>
+/// <param name="After">Every occurrence up to this time was claimed, or left out.</param>
+/// <param name="Until">No occurrence after this time counts.</param>
+internal sealed record FormerSchedule(string Schedule, string TimeZone, DateTimeOffset After, DateTimeOffset Until);
 
 /// <summary>Who has paused a job or asked for a run, and when.</summary>
 internal sealed record JobOrder(string By, DateTimeOffset At);
@@ -358,5 +353,4 @@ internal static class JobOutcomes
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]
 [JsonSerializable(typeof(JobState))]
-[JsonSerializable(typeof(ComingSchedule))]
 internal sealed partial class JobJson : JsonSerializerContext;

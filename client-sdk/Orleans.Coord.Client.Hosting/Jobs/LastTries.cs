@@ -7,10 +7,11 @@ namespace Orleans.Coord.Client.Hosting;
 /// nobody knows which one has caused it. Runs that began together again each time would all fail with the guilty one.
 /// </summary>
 /// <remarks>Each wait has a limit, because a run may last for hours.</remarks>
+/// <param name="clock">Measures the limits.</param>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle")]
-internal sealed class LastTries
+internal sealed class LastTries(TimeProvider clock)
 {
-    // How long a last try waits for another. These are the suspects, so this is the wait that matters.
+    // How long a last try keeps the next one waiting. These are the suspects, so this is the wait that matters.
     private static readonly TimeSpan ForLastTry = TimeSpan.FromMinutes(10);
 
     // How long a last try waits for ordinary runs to end, and how long it then keeps new ones from beginning.
@@ -45,7 +46,7 @@ internal sealed class LastTries
 
     private async Task<IDisposable> EnterAloneAsync(CancellationToken cancellationToken)
     {
-        bool isAlone = await _alone.WaitAsync(ForLastTry, cancellationToken).ConfigureAwait(false);
+        await _alone.WaitAsync(cancellationToken).ConfigureAwait(false);
         Task others;
         lock (_gate)
         {
@@ -54,18 +55,23 @@ internal sealed class LastTries
         }
 
         var hold = new Turn(_ => EndHold());
+        var alone = new Turn(_ => _alone.Release());
         var turn = new Turn(_ =>
         {
             hold.Dispose();
-            if (isAlone)
-            {
-                _alone.Release();
-            }
+            alone.Dispose();
         });
-        await turn.AfterAsync(Task.WhenAny(others, Task.Delay(ForOthers, cancellationToken)), cancellationToken)
+        await turn.AfterAsync(Task.WhenAny(others, Task.Delay(ForOthers, clock, cancellationToken)), cancellationToken)
             .ConfigureAwait(false);
-        _ = Task.Delay(ForOthers, CancellationToken.None).ContinueWith(_ => hold.Dispose(), TaskScheduler.Default);
+        _ = EndAfterAsync(hold, ForOthers);
+        _ = EndAfterAsync(alone, ForLastTry);
         return turn;
+    }
+
+    private async Task EndAfterAsync(Turn turn, TimeSpan limit)
+    {
+        await turn.Ended.Task.WaitAsync(limit, clock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        turn.Dispose();
     }
 
     // Those that were held back count as running at once, so the next last try waits for them, and none starves.

@@ -6,7 +6,7 @@ namespace Orleans.Coord.Client.Hosting;
 /// Fails while one of the application's singletons fails, on whichever host, or cannot run at all. It also fails while
 /// a leader service fails in this process.
 /// </summary>
-internal sealed class SingletonsHealthCheck(WorkHost? work) : IHealthCheck
+internal sealed class SingletonsHealthCheck(WorkHost work) : IHealthCheck
 {
     /// <summary>Its name, unless the application gives it another.</summary>
     public const string Name = "coord-singletons";
@@ -16,11 +16,11 @@ internal sealed class SingletonsHealthCheck(WorkHost? work) : IHealthCheck
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context, CancellationToken cancellationToken = default)
     {
-        SingletonClass[] classes = [.. work?.Singletons.SelectMany(static host => host.Classes) ?? []];
-        bool isOnStandby = work is { Gate.IsOpen: false };
+        SingletonClass[] classes = [.. work.Singletons.SelectMany(static host => host.Classes)];
+        bool isOnStandby = !work.Gate.IsOpen;
         IEnumerable<string?> found = isOnStandby
             ? await Task.WhenAll(classes.Select(one => LackOfHostAsync(one, cancellationToken))).ConfigureAwait(false)
-            : classes.Select(ProblemOf).Concat(work?.Leaders.Select(static leader => leader.Problem) ?? []);
+            : classes.Select(ProblemOf).Concat(work.Leaders.Select(static leader => leader.Problem));
         string[] problems = [.. found.OfType<string>()];
         string allIsWell = isOnStandby ? "This host is on standby." : "No singleton or leader service fails.";
         return problems.Length > 0

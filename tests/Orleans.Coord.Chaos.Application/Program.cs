@@ -65,6 +65,7 @@ IGrainFactory grains = host.Services.GetRequiredService<IGrainFactory>();
 CancellationToken stopping = host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
 _ = Holders.RunWithSharedSessionAsync(host.Services.GetRequiredService<CoordDataSource>(), given["silo"]!, stopping);
 _ = hasHolders ? Holders.RunInsideAsync(builder.Services, host.Services, given["silo"]!, stopping) : null;
+_ = Steered.RunAsync(host.Services, hasLedger: true, hasTenants: hasHolders);
 _ = Census.RunAsync(host.Services.GetRequiredService<IClusterMembershipService>(), stopping);
 for (int i = 0; i < 4; i++)
 {

@@ -89,6 +89,7 @@ _ = hasHolders ? Holders.RunInsideAsync(builder.Services, host.Services, given["
 _ = Holders.RunCrowdAsync(builder.Services, host.Services, given["silo"]!, given.GetValue<int>("crowd"), stopping);
 if (!isIdle)
 {
+    _ = Steered.RunAsync(host.Services, hasLedger: true, hasTenants: hasHolders);
     _ = CountAsync(
         "by-session", () => coord.Current.EnsurePathAsync("/by-session"),
         () => coord.Current.SetAsync("/by-session", default));

@@ -76,6 +76,7 @@ public static class Holders
             CancellationToken stopping =
                 host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
             _ = KeyedWork.ChangeJobsAsync(host.Services, stopping);
+            _ = Steered.RunAsync(host.Services, hasLedger: false, hasTenants: true);
             _ = SessionHolder.RunOnThreadAsync(
                 host.Services.GetRequiredService<CoordDataSource>(), new($"worker-thread@{index + 1}", IsRival: false),
                 stopping);

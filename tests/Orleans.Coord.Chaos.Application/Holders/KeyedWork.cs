@@ -14,7 +14,7 @@ public static class KeyedWork
 {
     public const string Name = "tenants";
 
-    private const int Keys = 3;
+    public const int Keys = 3;
 
     public static Task ChangeSingletonsAsync(IServiceProvider services, CancellationToken stopping)
     {
@@ -32,8 +32,8 @@ public static class KeyedWork
             key => jobs.RemoveAsync(Name, key, stopping), stopping);
     }
 
-    // A lasting key is added again and again, because the tree may have lost it with all its data.
-    private static async Task ChangeAsync(
+    /// <summary>A lasting key is added again and again, because the tree may have lost it with all its data.</summary>
+    public static async Task ChangeAsync(
         string kind, Func<string, Task> add, Func<string, Task> remove, CancellationToken stopping)
     {
         for (int turn = 0; !stopping.IsCancellationRequested; turn++, await Task.Delay(1500, CancellationToken.None))

@@ -51,8 +51,10 @@ internal sealed class DutyHistory
         HashSet<long> recorded = [.. _records.Values];
         return
         [
-            .. facts["grain-state"].Concat(facts["singleton"]).GroupBy(fact => fact.Name).SelectMany(CheckCount),
+            .. facts["grain-state"].Concat(facts["singleton"]).Concat(facts["plain-singleton"])
+                .GroupBy(fact => fact.Name).SelectMany(CheckCount),
             .. CheckTokens("the singleton", facts["singleton"]),
+            .. CheckTokens("the plain singleton", facts["plain-singleton"]),
             .. CheckTokens("the job", facts["job"]),
             .. _records.Values.CountBy(second => second).Concat(facts["job"].CountBy(fact => fact.Value))
                 .Where(runs => runs.Value > 1).Select(runs => $"the job finished {runs.Key} twice").Distinct(),

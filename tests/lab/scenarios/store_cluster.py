@@ -152,7 +152,7 @@ class Service:
         for fact in list(self.facts):
             facts[fact.kind].append(fact)
         assert not facts["lock-lost"], f"living silos lost their locks: {facts['lock-lost']}"
-        writes = facts["grain-state"] + facts["singleton"]
+        writes = facts["grain-state"] + facts["singleton"] + facts["plain-singleton"]
         for name in {write.name for write in writes}:
             counts = sorted((write for write in writes if write.name == name), key=lambda write: write.value)
             last_begun = 0

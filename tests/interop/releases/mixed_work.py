@@ -1,4 +1,4 @@
-"""Silos of the last release and of this one share singletons and partitions: never two at once, and none undone."""
+"""Silos of the last release and of this one share singletons, jobs and partitions: none twice at once, none undone."""
 
 import collections
 import itertools
@@ -13,12 +13,13 @@ from lab.scenarios import duties
 
 SUITES = [suite.Suite("mixed-work", part="operations", minutes=30)]
 
-# Singletons, and again partitions.
+# Fixed singletons, and again singletons by key, keys of a job, and partitions.
 COUNT = 12
 # Inside the repository, so that the project finds its versions of packages.
 FOLDER = servers.REPOSITORY / "artifacts/mixed-work"
 
 Term = collections.namedtuple("Term", "token begin end count silo")
+Run = collections.namedtuple("Run", "second begin end")
 
 
 def compile_with(sample, name):
@@ -71,7 +72,7 @@ class Mixed(duties.Duties):
 
         def is_steady():
             looks.append(sum(self.shares("")))
-            return looks.count(2 * COUNT) == looks.maxlen
+            return looks.count(3 * COUNT) == looks.maxlen
         try:
             suite.eventually(is_steady, "all singletons and partitions to work")
         except AssertionError as e:
@@ -82,7 +83,16 @@ class Mixed(duties.Duties):
             for one, after in itertools.pairwise(terms):
                 assert one.end is not None and one.end < after.begin, f"{name} ran twice at once: {one}, {after}"
                 assert name.startswith("partition") or one.count < after.count, f"{name} lost its state: {after}"
-        return f"{sum(map(len, self.terms().values()))} terms"
+        runs = collections.defaultdict(list)
+        for silo in self.processes:
+            for _, name, *times in (line.split() for line in list(silo.lines) if line.startswith("ran ")):
+                runs[name].append(Run(*map(int, times)))
+        assert len(runs) == COUNT + 1, sorted(runs)
+        for name, own in runs.items():
+            for one, after in itertools.pairwise(sorted(own)):
+                assert after.second == one.second + 2, f"{name} repeated or lost an occurrence: {one}, {after}"
+                assert one.end < after.begin, f"{name} ran twice at once: {one}, {after}"
+        return f"{sum(map(len, self.terms().values()))} terms, {sum(map(len, runs.values()))} runs"
 
 
 def test_upgrade():
@@ -96,8 +106,8 @@ def test_upgrade():
         cluster.all_work()
         for number, program in ((0, new), (0, old), (0, new), (1, new), (2, new)):
             cluster.exchange(number, program)
-        even = [COUNT // 3] * 3
-        suite.eventually(lambda: cluster.shares("singleton") == cluster.shares("partition") == even, "even shares")
+        suite.eventually(lambda: cluster.shares("singleton") == [2 * COUNT // 3] * 3
+                         and cluster.shares("partition") == [COUNT // 3] * 3, "even shares")
         return cluster.check()
 
 

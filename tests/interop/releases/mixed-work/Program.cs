@@ -1,8 +1,9 @@
-// A silo with singletons and a worker of a partitioner. mixed_work.py compiles it with two releases.
+// A silo with singletons, jobs and a worker of a partitioner. mixed_work.py compiles it with two releases.
 using System.Diagnostics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Coord.Client;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Clustering;
 using Orleans.Coord.Recipes;
 
@@ -19,7 +20,11 @@ builder.UseOrleans(silo =>
     {
         silo.AddCoordSingleton<Counter>($"{key}");
     }
+
+    silo.AddCoordSingletonByKey<Tenant>();
 });
+builder.Services.AddCoordJob<Tick>("fixed", Tick.Schedule, job => job.Missed = MissedOccurrences.All);
+builder.Services.AddCoordJobByKey<Tick>("keyed", job => job.Missed = MissedOccurrences.All);
 using IHost host = builder.Build();
 await host.StartAsync();
 Console.WriteLine("the silo runs");
@@ -29,6 +34,13 @@ while (!stopping.IsCancellationRequested)
 {
     try
     {
+        for (int key = 0; key < count; key++)
+        {
+            await host.Services.GetRequiredService<CoordSingletonKeys>().AddAsync("tenant", $"t{key}", stopping);
+            await host.Services.GetRequiredService<CoordJobs>()
+                .ScheduleAsync("keyed", $"t{key}", Tick.Schedule, cancellationToken: stopping);
+        }
+
         await new CoordPartitioner(source, "/work", count).RunAsync(
             $"worker-{Environment.ProcessId}",
             (partition, hold, lost) => Work.HoldAsync($"partition-{partition}", hold, 0, lost), stopping);
@@ -52,8 +64,26 @@ internal static class Work
     }
 }
 
+public sealed class Tick : ICoordJob
+{
+    public const string Schedule = "*/2 * * * * *";
+
+    public async Task RunAsync(CoordJobRun run, CancellationToken cancellationToken)
+    {
+        long began = Stopwatch.GetTimestamp();
+        await Task.Delay(100, cancellationToken);
+        Console.WriteLine(
+            $"ran {run.Name}{run.Key} {run.ScheduledFor.ToUnixTimeSeconds()} {began} {Stopwatch.GetTimestamp()}");
+    }
+}
+
 [GrainType("counter")]
-public sealed class Counter : SingletonGrain<Terms>
+public sealed class Counter : Counting;
+
+[GrainType("tenant")]
+public sealed class Tenant : Counting;
+
+public abstract class Counting : SingletonGrain<Terms>
 {
     protected override async Task RunAsync(CoordHandle hold, CancellationToken lost)
     {

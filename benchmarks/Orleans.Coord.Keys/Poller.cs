@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Clustering;
 using Orleans.Coord.Recipes;
 
@@ -23,6 +24,24 @@ internal sealed class Poller(Witness witness) : SingletonGrain<long>
         finally
         {
             witness.Write(hold.IsHeld ? "end" : "lost", key, hold.FencingToken);
+        }
+    }
+}
+
+/// <summary>The same as a plain class.</summary>
+internal sealed class PlainPoller(Witness witness) : ICoordSingleton
+{
+    public async Task RunAsync(CoordSingletonRun run, CancellationToken cancellationToken)
+    {
+        witness.Write("begin", run.Key!, run.FencingToken);
+        try
+        {
+            await run.WriteStateAsync(run.GetState<long>() + 1, cancellationToken);
+            await Task.Delay(Timeout.Infinite, cancellationToken);
+        }
+        finally
+        {
+            witness.Write(run.Handle.IsHeld ? "end" : "lost", run.Key!, run.FencingToken);
         }
     }
 }

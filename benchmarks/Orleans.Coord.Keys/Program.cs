@@ -1,4 +1,4 @@
-// One silo of benchmarks/keys. It answers each line of its input with a number:
+// One host of benchmarks/keys. It answers each line of its input with a number:
 //   add COUNT    adds keys until there are so many, or the tree is full; how many there are
 //   zxid         the newest zxid, which counts the writes
 using System.Net;
@@ -6,13 +6,22 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Orleans.Coord;
 using Orleans.Coord.Client;
-using Orleans.Coord.Clustering;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Keys;
 using StackExchange.Redis;
 using static Orleans.Coord.InStore.Silos;
 
 HostApplicationBuilder builder = NewHost();
-if (args is [_, "service", string servers, string redis, string port])
+bool isPlain = args is [_, "postgres" or "client", _];
+if (args is [_, "postgres", string database])
+{
+    builder.AddCoordPostgres(database, static coord => coord.Address = "127.0.0.1");
+}
+else if (args is [_, "client", string ensemble])
+{
+    builder.Services.AddCoordClient(coord => coord.ConnectionString = ensemble);
+}
+else if (args is [_, "service", string servers, string redis, string port])
 {
     builder.Services.AddCoordClient(coord => coord.ConnectionString = servers);
     builder.UseOrleans(silo => silo.ConfigureEndpoints(IPAddress.Loopback, Number(port), gatewayPort: 0)
@@ -20,12 +29,21 @@ if (args is [_, "service", string servers, string redis, string port])
 }
 else if (args is [] || !TryAdd(builder, args[1..]))
 {
-    Console.Error.WriteLine($"usage: WITNESS-FOLDER, then {Usage} | service SERVERS REDIS PORT");
+    Console.Error.WriteLine(
+        $"usage: WITNESS-FOLDER, then postgres DATABASE | client SERVERS | service SERVERS REDIS PORT | {Usage}");
     return 2;
 }
 
 builder.Services.AddSingleton(_ => new Witness(Path.Combine(args[0], $"{Environment.ProcessId}")));
-builder.UseOrleans(static silo => silo.AddCoordSingletonByKey<Poller>());
+if (isPlain)
+{
+    builder.Services.AddCoordSingletonByKey<PlainPoller>(Poller.Name);
+}
+else
+{
+    builder.UseOrleans(static silo => silo.AddCoordSingletonByKey<Poller>());
+}
+
 using IHost host = builder.Build();
 await host.StartAsync();
 _ = host.WaitForShutdownAsync().ContinueWith(static _ => Environment.Exit(0), TaskScheduler.Default);
@@ -47,17 +65,22 @@ return 0;
 
 async Task<int> AddAsync(int count)
 {
-    CoordSingletonKeys keys = host.Services.GetRequiredService<CoordSingletonKeys>();
+    CoordSingletons keys = host.Services.GetRequiredService<CoordSingletons>();
+    int added = 0;
     try
     {
         await Parallel.ForAsync(
             0, count, new ParallelOptions { MaxDegreeOfParallelism = 32 },
-            async (key, token) => await keys.AddAsync(Poller.Name, $"tenant-{key}", token));
+            async (key, token) =>
+            {
+                await keys.AddAsync(Poller.Name, $"tenant-{key}", token);
+                Interlocked.Increment(ref added);
+            });
     }
     catch (CoordException e) when (e.Code == CoordErrorCode.SystemError)
     {
         Console.Error.WriteLine(e.Message);
     }
 
-    return (await keys.ListAsync(Poller.Name)).Count;
+    return added;
 }

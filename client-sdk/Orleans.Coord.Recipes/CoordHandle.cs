@@ -63,8 +63,8 @@ public abstract class CoordHandle : IAsyncDisposable
 
     /// <summary>
     /// Begins a fenced transaction in PostgreSQL. It never commits after a later holder's fenced transaction has begun,
-    /// and it sees all that earlier holders have committed in theirs. Losing the handle aborts it. Only what is read
-    /// and written inside fenced transactions is protected.
+    /// and it sees all that earlier holders have committed in theirs. It is aborted soon after the handle is
+    /// lost, but may commit before that. Only what is read and written inside fenced transactions is protected.
     /// </summary>
     /// <param name="connection">An <c>NpgsqlConnection</c>. If it is closed, it is opened, and stays open.</param>
     /// <param name="options">The options; null for the defaults.</param>

@@ -126,22 +126,12 @@ public sealed class CoordLease
     /// <exception cref="NotHeldException">The lease was released, or granted again.</exception>
     /// <exception cref="NotSupportedException">The connection cannot be fenced. The message says why.</exception>
     /// <exception cref="CoordTimeoutException">No server answers.</exception>
-    public async Task<DbTransaction> BeginTransactionAsync(
+    public Task<DbTransaction> BeginTransactionAsync(
         long fencingToken, DbConnection connection, FencedTransactionOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        if (_fenced is not { } grant || grant.Token != fencingToken)
-        {
-            _fenced = grant = await RunAsync(
-                (client, token) => FenceAsync(client, fencingToken, token), cancellationToken).ConfigureAwait(false);
-        }
-
-        return await grant.Fence.BeginAsync(connection, options, ConfirmAsync, cancellationToken).ConfigureAwait(false);
-
-        Task<bool> ConfirmAsync() => _sessions.RunAsync(
-            Path,
-            (client, token) => Fence.PassesAsync(client, () => client.CreateTransaction().Check(grant.Mark), token),
-            cancellationToken);
+        ReopenGuard.MarkCaller();
+        return BeginAsync(fencingToken, connection, options, cancellationToken);
     }
 
     /// <inheritdoc cref="BeginTransactionAsync(long, DbConnection, FencedTransactionOptions, CancellationToken)"/>
@@ -219,6 +209,24 @@ public sealed class CoordLease
             .ConfigureAwait(false) is [_, SetResult renewed]
             ? (held with { Stat = renewed.Stat }).Grant
             : null;
+    }
+
+    private async Task<DbTransaction> BeginAsync(
+        long fencingToken, DbConnection connection, FencedTransactionOptions? options,
+        CancellationToken cancellationToken)
+    {
+        if (_fenced is not { } grant || grant.Token != fencingToken)
+        {
+            _fenced = grant = await RunAsync(
+                (client, token) => FenceAsync(client, fencingToken, token), cancellationToken).ConfigureAwait(false);
+        }
+
+        return await grant.Fence.BeginAsync(connection, options, ConfirmAsync, cancellationToken).ConfigureAwait(false);
+
+        Task<bool> ConfirmAsync() => _sessions.RunAsync(
+            Path,
+            (client, token) => Fence.PassesAsync(client, () => client.CreateTransaction().Check(grant.Mark), token),
+            cancellationToken);
     }
 
     private async Task<FencedGrant> FenceAsync(ICoordClient client, long token, CancellationToken cancellationToken)

@@ -15,7 +15,7 @@ internal sealed class ShopDb(DbContextOptions<ShopDb> options) : DbContext(optio
     /// <summary>Stands for migrations. Shops that start together take turns.</summary>
     public Task CreateTablesAsync() => Database.ExecuteSqlRawAsync("""
         SELECT pg_advisory_xact_lock(hashtext('OrderShop'));
-        CREATE TABLE IF NOT EXISTS "Invoices" ("Id" uuid PRIMARY KEY, "Order" int NOT NULL, "Number" int NOT NULL);
+        CREATE TABLE IF NOT EXISTS "Invoices" ("Id" uuid PRIMARY KEY, "Order" int UNIQUE, "Number" int NOT NULL);
         CREATE TABLE IF NOT EXISTS "Counts" ("Id" uuid PRIMARY KEY, "At" timestamptz NOT NULL, "Left" int NOT NULL)
         """);
 

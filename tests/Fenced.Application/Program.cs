@@ -4,6 +4,7 @@
 //     Fenced.Application DATABASE SERVERS|replica plain|keyed STEP     runs a job, and kills itself at that step
 //
 //     fenced|unfenced NAME LEVEL STEP    moves one coin under the lock NAME, and waits at that step
+//     patient NAME LEVEL STEP            the same, fenced, without an idle time-out
 //     go                                 lets all go on that wait
 //     loop NAME LEVEL                    moves coins without end
 using System.Data;
@@ -54,7 +55,7 @@ while (Console.ReadLine() is { } line)
         ["go"] => transfers.GoAsync(),
         ["loop", var name, var level] => transfers.LoopAsync(name, Enum.Parse<IsolationLevel>(level)),
         [var kind, var name, var level, var step] =>
-            transfers.MoveOnceAsync(name, Enum.Parse<IsolationLevel>(level), step, isFenced: kind == "fenced"),
+            transfers.MoveOnceAsync(name, Enum.Parse<IsolationLevel>(level), step, kind),
         _ => Console.Error.WriteLineAsync($"There is no such order: {line}"),
     });
 }

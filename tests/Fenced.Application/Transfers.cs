@@ -19,7 +19,7 @@ internal sealed class Transfers(CoordDataSource coord, NpgsqlDataSource database
     }
 
     /// <summary>Tries until it has committed or has waited at the step. On a busy machine any try may fail.</summary>
-    public async Task MoveOnceAsync(string name, IsolationLevel level, string step, bool isFenced)
+    public async Task MoveOnceAsync(string name, IsolationLevel level, string step, string kind)
     {
         bool hasWaited = false;
         Steps.Listen(reached =>
@@ -36,7 +36,7 @@ internal sealed class Transfers(CoordDataSource coord, NpgsqlDataSource database
         Exception? error;
         do
         {
-            error = await TryMoveAsync(name, level, isFenced);
+            error = await TryMoveAsync(name, level, kind);
         }
         while (error is not null && !hasWaited);
 
@@ -49,15 +49,15 @@ internal sealed class Transfers(CoordDataSource coord, NpgsqlDataSource database
         Steps.Listen(static _ => Thread.Sleep(5));
         while (true)
         {
-            await TryMoveAsync(name, level, isFenced: true);
+            await TryMoveAsync(name, level, "fenced");
         }
     }
 
-    private async Task<Exception?> TryMoveAsync(string name, IsolationLevel level, bool isFenced)
+    private async Task<Exception?> TryMoveAsync(string name, IsolationLevel level, string kind)
     {
         try
         {
-            await MoveAsync(name, level, isFenced);
+            await MoveAsync(name, level, kind);
             return null;
         }
         catch (Exception e)
@@ -68,7 +68,7 @@ internal sealed class Transfers(CoordDataSource coord, NpgsqlDataSource database
         }
     }
 
-    private async Task MoveAsync(string name, IsolationLevel level, bool isFenced)
+    private async Task MoveAsync(string name, IsolationLevel level, string kind)
     {
         const string Read = "SELECT balance FROM account WHERE name = @name AND side = @side";
         const string Write = "UPDATE account SET balance = @balance WHERE name = @name AND side = @side";
@@ -76,9 +76,14 @@ internal sealed class Transfers(CoordDataSource coord, NpgsqlDataSource database
         await using CoordHandle held = await coord.CreateLock($"/{name}").AcquireAsync();
         await using NpgsqlConnection connection = await database.OpenConnectionAsync();
         Steps.Reach("granted");
-        await using DbTransaction transaction = isFenced
-            ? await held.BeginTransactionAsync(connection, new FencedTransactionOptions { IsolationLevel = level })
-            : await connection.BeginTransactionAsync(level);
+        var options = new FencedTransactionOptions
+        {
+            IsolationLevel = level,
+            IdleTimeout = kind == "patient" ? Timeout.InfiniteTimeSpan : null,
+        };
+        await using DbTransaction transaction = kind == "unfenced"
+            ? await connection.BeginTransactionAsync(level)
+            : await held.BeginTransactionAsync(connection, options);
         Steps.Reach("begun");
         int from = await connection.QuerySingleAsync<int>(Read, new { name, side = "from" }, transaction);
         int to = await connection.QuerySingleAsync<int>(Read, new { name, side = "to" }, transaction);

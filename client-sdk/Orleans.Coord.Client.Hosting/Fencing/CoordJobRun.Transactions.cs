@@ -40,11 +40,12 @@ public abstract partial class CoordJobRun
     /// <exception cref="NotHeldException">The run has ended, or has lost the job.</exception>
     /// <exception cref="NotSupportedException">The connection cannot be fenced. The message says why.</exception>
     /// <exception cref="InvalidOperationException">This run has made this call before, and it did not throw. Or the
-    /// account may not create the table, and the message has the script.</exception>
+    /// account may not create or write the table, and the message has the script.</exception>
     public virtual async Task<bool> CommitOnceAsync(
         DbConnection connection, Func<DbTransaction, CancellationToken, Task> work,
         FencedTransactionOptions? options = null, CancellationToken cancellationToken = default)
     {
+        ArgumentNullException.ThrowIfNull(connection);
         ArgumentNullException.ThrowIfNull(work);
         HeldZnode held = RequireHeld();
         if (Interlocked.Exchange(ref _isCommitTaken, true))
@@ -64,6 +65,7 @@ public abstract partial class CoordJobRun
                 return false;
             }
 
+            ReopenGuard.MarkCaller();
             await using (transaction.ConfigureAwait(false))
             {
                 await work(transaction, cancellationToken).ConfigureAwait(false);
@@ -79,6 +81,10 @@ public abstract partial class CoordJobRun
             // The caller may try again. If only the commit's answer was lost, that call finds the record.
             Volatile.Write(ref _isCommitTaken, false);
             throw;
+        }
+        finally
+        {
+            ReopenGuard.Disarm(connection);
         }
     }
 

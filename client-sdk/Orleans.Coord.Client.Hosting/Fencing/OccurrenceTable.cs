@@ -21,10 +21,12 @@ internal static class OccurrenceTable
         )
         """;
 
-    // Occurrences have no order, because an operator can ask for one at any time.
+    // Occurrences have no order, because an operator can ask for one at any time. The id of such an occurrence ends
+    // with a slash and its request. A host of 0.6.0 drops that end when it writes the job's state, which $5 allows for.
     private const string Record = """
         INSERT INTO coord_job (id, job, key, occurrence, committed) VALUES ($1, $2, $3, $4, now())
-        ON CONFLICT (id) DO UPDATE SET occurrence = $4, committed = now() WHERE coord_job.occurrence <> $4
+        ON CONFLICT (id) DO UPDATE SET occurrence = $4, committed = now()
+        WHERE coord_job.occurrence <> $4 AND NOT ($5::boolean AND starts_with(coord_job.occurrence, $4 || '/'))
         """;
 
     private const string UndefinedTable = "42P01";
@@ -41,12 +43,25 @@ internal static class OccurrenceTable
         string[] row = await RowOfAsync(run, held, cancellationToken).ConfigureAwait(false);
         try
         {
-            return await TryOnceAsync().ConfigureAwait(false);
+            try
+            {
+                return await TryOnceAsync().ConfigureAwait(false);
+            }
+            catch (DbException e) when (e.SqlState == UndefinedTable)
+            {
+                await CreateAsync(connection, cancellationToken).ConfigureAwait(false);
+                return await TryOnceAsync().ConfigureAwait(false);
+            }
         }
-        catch (DbException e) when (e.SqlState == UndefinedTable)
+        catch (DbException e) when (e.SqlState is PostgresLocks.InsufficientPrivilege or NoSchema)
         {
-            await CreateAsync(connection, cancellationToken).ConfigureAwait(false);
-            return await TryOnceAsync().ConfigureAwait(false);
+            using DbCommand ask = connection.CreateCommand();
+            ask.CommandText = "SELECT quote_ident(current_user)";
+            object? account = await ask.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false);
+            throw new InvalidOperationException(
+                "This account may not create or write the table coord_job. Have the owner of the database "
+                + $"{connection.Database} run this script:\n\n{Script};\n"
+                + $"GRANT SELECT, INSERT, UPDATE ON coord_job TO {account};\n", e);
         }
 
         async Task<DbTransaction?> TryOnceAsync()
@@ -85,7 +100,9 @@ internal static class OccurrenceTable
             string key = run.Key is null ? "" : ZnodeName.Escaped(run.Key);
             string id = string.Create(
                 CultureInfo.InvariantCulture, $"{tree.Namespace}\n{created.Czxid}\n{created.Ctime}\n{job}\n{key}");
-            return [Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(id))), job, key, run.OccurrenceId];
+            string hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(id)));
+            bool repeatsRequest = run is { Attempt: > 1, RequestedBy: not null };
+            return [hash, job, key, run.OccurrenceId, repeatsRequest ? "true" : "false"];
         }
         catch (Exception e) when (e is SessionLostException or ObjectDisposedException)
         {
@@ -102,16 +119,6 @@ internal static class OccurrenceTable
         catch (DbException e) when (CreatedMeanwhile.Contains(e.SqlState))
         {
             // The table is there now.
-        }
-        catch (DbException e) when (e.SqlState is PostgresLocks.InsufficientPrivilege or NoSchema)
-        {
-            using DbCommand ask = connection.CreateCommand();
-            ask.CommandText = "SELECT quote_ident(current_user)";
-            object? account = await ask.ExecuteScalarAsync(cancellationToken).ConfigureAwait(false);
-            throw new InvalidOperationException(
-                "The table coord_job is missing, and this account cannot create it. Have the owner of the database "
-                + $"{connection.Database} run this script:\n\n{Script};\n"
-                + $"GRANT SELECT, INSERT, UPDATE ON coord_job TO {account};\n", e);
         }
     }
 }

@@ -102,6 +102,7 @@ internal sealed class Fence
         options ??= Defaults;
         try
         {
+            ReopenGuard.Disarm(connection);
             if (connection.State != ConnectionState.Open)
             {
                 await connection.OpenAsync(cancellationToken).ConfigureAwait(false);
@@ -116,6 +117,7 @@ internal sealed class Fence
                     .ConfigureAwait(false) is { } transaction)
                 {
                     _cleared = database;
+                    ReopenGuard.Arm(connection);
                     return transaction;
                 }
 
@@ -186,35 +188,33 @@ internal sealed class Fence
     private async Task WaitForOthersAsync(
         DbConnection connection, Func<Task<bool>> confirm, CancellationToken cancellationToken)
     {
-        HashSet<OpenTransaction> others = [.. await ListOthersAsync().ConfigureAwait(false)];
+        List<OpenTransaction> others = (await PostgresLocks.ListAsync(connection, _keys, cancellationToken)
+            .ConfigureAwait(false)).FindAll(static open => !open.IsOfSameGrant);
         if (others.Count == 0)
         {
             return;
         }
 
         // The grant stands after the list was made, so nobody on the list is a later holder.
+        long listed = Stopwatch.GetTimestamp();
         ThrowUnless(await confirm().ConfigureAwait(false));
-        long began = Stopwatch.GetTimestamp();
-        bool hasEndedThem = false;
+
+        // The idle time-out misses a holder that froze within a statement, so we end its transaction. Its own age
+        // counts, or successors that give up early would never get that far. Another tree's holder may be alive.
+        List<OpenTransaction> former = others.FindAll(static other => other.IsOfSameTree);
         for (TimeSpan pause = FirstPause; others.Count > 0; pause = pause * 2 < LongestPause ? pause * 2 : LongestPause)
         {
             ThrowUnless(IsHeld);
-            if (!hasEndedThem && Stopwatch.GetElapsedTime(began) >= _sessionTimeout)
-            {
-                // The idle time-out misses a holder that froze within a statement. Another tree's holder may be alive.
-                await PostgresLocks.TerminateAsync(
-                    connection, others.Where(static other => other.IsOfSameTree), cancellationToken)
-                    .ConfigureAwait(false);
-                hasEndedThem = true;
-            }
+            TimeSpan waited = Stopwatch.GetElapsedTime(listed);
+            List<OpenTransaction> overdue = former.FindAll(other => other.Age + waited >= _sessionTimeout);
+            await PostgresLocks.TerminateAsync(connection, overdue, cancellationToken).ConfigureAwait(false);
+            former.RemoveAll(overdue.Contains);
 
             await Task.Delay(pause, cancellationToken).ConfigureAwait(false);
-            others.IntersectWith(await ListOthersAsync().ConfigureAwait(false));
+            List<OpenTransaction> open =
+                await PostgresLocks.ListAsync(connection, _keys, cancellationToken).ConfigureAwait(false);
+            others.RemoveAll(other => !open.Exists(still => (still.Id, still.Pid) == (other.Id, other.Pid)));
         }
-
-        async Task<IEnumerable<OpenTransaction>> ListOthersAsync() =>
-            (await PostgresLocks.ListAsync(connection, _keys, cancellationToken).ConfigureAwait(false))
-                .Where(static open => !open.IsOfSameGrant);
     }
 
     private void Remember(DbConnection connection)
@@ -254,7 +254,7 @@ internal sealed class Fence
             await second.OpenAsync().ConfigureAwait(false);
             List<OpenTransaction> open =
                 await PostgresLocks.ListAsync(second, _keys, CancellationToken.None).ConfigureAwait(false);
-            await PostgresLocks.TerminateAsync(second, open.Where(static one => one.IsOfSameGrant), default)
+            await PostgresLocks.TerminateAsync(second, open.Where(static one => one.HasAllGrants), default)
                 .ConfigureAwait(false);
         }
     }

@@ -17,9 +17,12 @@ internal static class PostgresLocks
     // and has all that earlier holders have committed. This also frees the exclusive locks.
     private const string BeginAgain = "COMMIT AND CHAIN";
 
-    private const string Share = """
+    // One program may run twice in a database, each time with a schema and a tree of its own under the same name.
+    private const string TreeKey = "($2::bigint # hashtext(concat(current_schema())))";
+
+    private const string Share = $"""
         SELECT bool_and(pg_try_advisory_xact_lock_shared(key)), version(), pg_is_in_recovery()
-        FROM unnest($1::bigint[]) key
+        FROM unnest({TreeKey} || $1::bigint[]) key
         """;
 
     private const string LimitIdling = "SELECT set_config('idle_in_transaction_session_timeout', $1, true)";
@@ -28,11 +31,12 @@ internal static class PostgresLocks
          WHERE current_setting('idle_in_transaction_session_timeout')::interval NOT BETWEEN '1ms' AND $1::interval
         """;
 
-    private const string List = """
-        SELECT virtualtransaction, coalesce(pid, 0), classid::bigint << 32 | objid::bigint FROM pg_locks
-        WHERE locktype = 'advisory' AND objsubid = 1 AND granted
+    private const string List = $"""
+        SELECT virtualtransaction, coalesce(pid, 0), key, key = {TreeKey},
+          coalesce((SELECT date_part('epoch', now() - xact_start) FROM pg_stat_activity a WHERE a.pid = l.pid), 0)
+        FROM (SELECT *, classid::bigint << 32 | objid::bigint AS key FROM pg_locks) l
+        WHERE locktype = 'advisory' AND objsubid = 1 AND granted AND key = ANY ({TreeKey} || $1::bigint[])
           AND database = (SELECT oid FROM pg_database WHERE datname = current_database())
-          AND (classid::bigint << 32 | objid::bigint) = ANY ($1::bigint[])
         """;
 
     // The server process may have gone on to somebody else's transaction since the list was made.
@@ -86,7 +90,7 @@ internal static class PostgresLocks
             Add(batch, BeginAgain);
         }
 
-        Add(batch, Share, keys.All);
+        Add(batch, Share, keys.All, keys.Tree);
         long idleMs = Math.Max(0, (long)(idleTimeout ?? sessionTimeout).TotalMilliseconds);
         Add(batch, idleTimeout is null ? LimitIdling + UnlessShorter : LimitIdling,
             string.Create(CultureInfo.InvariantCulture, $"{idleMs}ms"));
@@ -113,22 +117,28 @@ internal static class PostgresLocks
     public static async Task<List<OpenTransaction>> ListAsync(
         DbConnection connection, FenceKeys keys, CancellationToken cancellationToken)
     {
-        var locks = new List<(string Id, int Pid, long Key)>();
+        var locks = new List<(string Id, int Pid, long Key, bool IsTree, double Seconds)>();
         using DbBatch batch = connection.CreateBatch();
-        Add(batch, List, keys.All);
+        Add(batch, List, keys.All, keys.Tree);
         DbDataReader rows = await batch.ExecuteReaderAsync(cancellationToken).ConfigureAwait(false);
         await using (rows.ConfigureAwait(false))
         {
             while (await rows.ReadAsync(cancellationToken).ConfigureAwait(false))
             {
-                locks.Add((rows.GetString(0), rows.GetInt32(1), rows.GetInt64(2)));
+                locks.Add((rows.GetString(0), rows.GetInt32(1), rows.GetInt64(2), rows.GetBoolean(3),
+                    rows.GetDouble(4)));
             }
         }
 
         return
         [
-            .. locks.GroupBy(static row => (row.Id, row.Pid), static row => row.Key)
-                .Select(held => keys.Describe(held.Key.Id, held.Key.Pid, held.ToHashSet())).OfType<OpenTransaction>(),
+            .. from row in locks
+               group row by (row.Id, row.Pid) into one
+               let held = one.Select(static row => row.Key).ToHashSet()
+               where keys.HasName(held)
+               select new OpenTransaction(
+                   one.Key.Id, one.Key.Pid, TimeSpan.FromSeconds(one.First().Seconds),
+                   one.Any(static row => row.IsTree), keys.IsOfSameGrant(held), keys.HasAllGrants(held)),
         ];
     }
 

@@ -19,14 +19,20 @@ internal sealed class HeldLocks(ICoordClient client, List<CoordHandle> handles) 
     public override CoordTransaction CreateGuardedTransaction() => handles.Aggregate(
         client.CreateTransaction(), static (guarded, handle) => ((HeldZnode)handle).Guard(guarded));
 
-    public override async Task<DbTransaction> BeginTransactionAsync(
+    public override Task<DbTransaction> BeginTransactionAsync(
         DbConnection connection, FencedTransactionOptions? options = null,
         CancellationToken cancellationToken = default)
     {
-        Fence fence =
-            _fence ??= await Fence.OfAsync([.. handles.Cast<HeldZnode>()], cancellationToken).ConfigureAwait(false);
-        return await fence.BeginAsync(connection, options, CreateGuardedTransaction, cancellationToken)
-            .ConfigureAwait(false);
+        ReopenGuard.MarkCaller();
+        return BeginAsync();
+
+        async Task<DbTransaction> BeginAsync()
+        {
+            Fence fence =
+                _fence ??= await Fence.OfAsync([.. handles.Cast<HeldZnode>()], cancellationToken).ConfigureAwait(false);
+            return await fence.BeginAsync(connection, options, CreateGuardedTransaction, cancellationToken)
+                .ConfigureAwait(false);
+        }
     }
 
     public override async ValueTask DisposeAsync()

@@ -93,12 +93,18 @@ internal sealed class HeldZnode : CoordHandle
         BeginGuardedAsync(connection, options, CreateGuardedTransaction, cancellationToken);
 
     /// <summary>Begins a fenced transaction with a guard that may check more than this znode.</summary>
-    public async Task<DbTransaction> BeginGuardedAsync(
+    public Task<DbTransaction> BeginGuardedAsync(
         DbConnection connection, FencedTransactionOptions? options, Func<CoordTransaction> guard,
         CancellationToken cancellationToken)
     {
-        Fence fence = _fence ??= await Fence.OfAsync([this], cancellationToken).ConfigureAwait(false);
-        return await fence.BeginAsync(connection, options, guard, cancellationToken).ConfigureAwait(false);
+        ReopenGuard.MarkCaller();
+        return BeginAsync();
+
+        async Task<DbTransaction> BeginAsync()
+        {
+            Fence fence = _fence ??= await Fence.OfAsync([this], cancellationToken).ConfigureAwait(false);
+            return await fence.BeginAsync(connection, options, guard, cancellationToken).ConfigureAwait(false);
+        }
     }
 
     /// <summary>

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
+using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Threading.Channels;
 using Dapper;
 using Microsoft.EntityFrameworkCore;
@@ -7,6 +9,7 @@ using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Npgsql;
+using Orleans.Coord.Client;
 using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Recipes;
 
@@ -93,8 +96,50 @@ public sealed class CommitOnceTests(SharedServer shared) : WithDatabase(shared),
     }
 
     [Fact]
-    public async Task An_account_that_may_not_create_the_table_gets_a_script_that_works()
+    public async Task Work_whose_connection_breaks_does_not_commit_without_its_record()
     {
+        CoordJobRun run = (await (await StartAsync()).NextAsync()).Of;
+        await using var db = new AccountDb(Database);
+
+        await Assert.ThrowsAsync<InvalidOperationException>(() => run.CommitOnceAsync(
+            db.Database.GetDbConnection(),
+            async (_, token) =>
+            {
+                (await db.Accounts.SingleAsync(token)).Balance++;
+                await BreakAsync(db.Database.GetDbConnection());
+                await db.SaveChangesAsync(token);
+            }));
+
+        Assert.Equal(0, await BalanceAsync());
+    }
+
+    [Fact]
+    public async Task A_run_by_hand_is_skipped_although_an_older_host_has_dropped_its_request()
+    {
+        Runs runs = await StartAsync();
+        await runs.Jobs.ScheduleAsync("Keyed", "ann", "0 0 29 2 *");
+        await runs.Jobs.RunNowAsync("Keyed", "ann");
+        Run first = await runs.NextAsync("ann");
+        Assert.True(await first.Of.CommitOnceAsync(Connection(), AddOneAsync));
+
+        CoordClient older = await ClientAsync();
+        const string Key = "/scheduled-jobs/Keyed/keys/ann";
+        JsonNode state = JsonNode.Parse((await older.GetAsync(Key)).Data.Span)!;
+        Assert.True(state["last"]!.AsObject().Remove("request"));
+        await older.SetAsync(Key, JsonSerializer.SerializeToUtf8Bytes(state));
+        await older.DeleteAsync("/scheduled-jobs/Keyed/runs/ann");
+
+        CoordJobRun repeat = (await runs.NextAsync("ann")).Of;
+        Assert.NotEqual(first.Of.OccurrenceId, repeat.OccurrenceId);
+        Assert.False(await repeat.CommitOnceAsync(Connection(), AddOneAsync));
+    }
+
+    [Theory]
+    [InlineData("SELECT")]
+    [InlineData("CREATE TABLE coord_job (id text PRIMARY KEY, job text, key text, occurrence text, committed date)")]
+    public async Task An_account_that_may_not_create_or_write_the_table_gets_a_script_that_works(string before)
+    {
+        await AskAsync(before);
         CoordJobRun run = (await (await StartAsync()).NextAsync()).Of;
         string account = $"Clerk {Guid.NewGuid():N}";
         await AskAsync($"CREATE ROLE \"{account}\" LOGIN; GRANT ALL ON account TO \"{account}\"");

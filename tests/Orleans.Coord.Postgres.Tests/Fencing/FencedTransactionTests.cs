@@ -322,8 +322,7 @@ public sealed class FencedTransactionTests(SharedServer shared) : WithDatabase(s
         CoordHandle held = await HoldAsync();
         await using var db = new AccountDb(Database);
         int attempts = 0;
-        await DepositAsync(() => ++attempts > 1 ? Task.CompletedTask : AskAsync(
-            $"SELECT pg_terminate_backend({((NpgsqlConnection)db.Database.GetDbConnection()).ProcessID}, 60000)"));
+        await DepositAsync(() => ++attempts > 1 ? Task.CompletedTask : BreakAsync(db.Database.GetDbConnection()));
         Assert.Equal((2, 1), (attempts, await BalanceAsync()));
 
         await Assert.ThrowsAsync<NotHeldException>(() => DepositAsync(async () =>
@@ -343,6 +342,96 @@ public sealed class FencedTransactionTests(SharedServer shared) : WithDatabase(s
             await db.SaveChangesAsync();
             await fenced.CommitAsync();
         });
+    }
+
+    [Fact]
+    public async Task A_context_that_knows_no_transaction_does_not_repeat_its_write_outside_the_fence()
+    {
+        CoordHandle held = await HoldAsync();
+        await using var db = new AccountDb($"{Database};Maximum Pool Size=1");
+        var connection = (NpgsqlConnection)db.Database.GetDbConnection();
+
+        Exception refusal = await Assert.ThrowsAsync<InvalidOperationException>(async () =>
+        {
+            await using DbTransaction fenced = await held.BeginTransactionAsync(connection);
+            (await db.Accounts.SingleAsync()).Balance++;
+            await BreakAsync(connection);
+            await db.SaveChangesAsync();
+        });
+
+        Assert.Contains("UseTransactionAsync", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal(0, (await db.Accounts.AsNoTracking().SingleAsync()).Balance);
+    }
+
+    [Fact]
+    public async Task A_connection_opens_again_after_a_close_for_the_fence_and_for_other_work()
+    {
+        CoordHandle held = await HoldAsync();
+        NpgsqlConnection connection = Connection();
+        await BreakInFenceAsync();
+        await connection.OpenAsync();
+
+        await (await held.BeginTransactionAsync(connection)).CommitAsync();
+        await connection.CloseAsync();
+        await connection.OpenAsync();
+
+        await BreakInFenceAsync();
+        await (await held.BeginTransactionAsync(connection)).CommitAsync();
+
+        await BreakInFenceAsync();
+        await Assert.ThrowsAsync<InvalidOperationException>(() => connection.ExecuteAsync("DELETE FROM account"));
+
+        async Task BreakInFenceAsync()
+        {
+            await using DbTransaction fenced = await held.BeginTransactionAsync(connection);
+            await BreakAsync(connection);
+            await Assert.ThrowsAnyAsync<DbException>(() => ReadAsync(fenced));
+        }
+    }
+
+    [Fact]
+    public async Task Successors_that_give_up_early_still_end_a_stuck_transaction_but_not_that_of_another_schema()
+    {
+        await AskAsync("CREATE SCHEMA tenant");
+        CoordLease lease = Own(Server.CreateDataSource(
+            static options => options.SessionTimeout = TimeSpan.FromSeconds(4))).CreateLease("/lease");
+        long token = (await lease.TryAcquireAsync("ann", Hour))!.FencingToken;
+        DbTransaction foreign =
+            await lease.BeginTransactionAsync(token, Connection($"{Database};Search Path=tenant"), Patient);
+        NpgsqlConnection stuck = Connection();
+        await lease.BeginTransactionAsync(token, stuck, Patient);
+        Task sleep = stuck.ExecuteAsync("SELECT pg_sleep(3600)", commandTimeout: 0);
+        await lease.ReleaseAsync(token);
+        token = (await lease.TryAcquireAsync("bob", Hour))!.FencingToken;
+
+        NpgsqlConnection connection = Connection();
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                using var giveUp = new CancellationTokenSource(TimeSpan.FromSeconds(1));
+                await Assert.ThrowsAnyAsync<OperationCanceledException>(
+                    () => lease.BeginTransactionAsync(token, connection, giveUp.Token));
+                return sleep.IsFaulted;
+            },
+            "the end of the stuck transaction");
+
+        await foreign.CommitAsync();
+    }
+
+    [Fact]
+    public async Task Losing_one_lock_of_a_multi_lock_spares_the_transactions_of_another()
+    {
+        CoordMultiHandle both = await new CoordMultiLock(await ClientAsync(), ["/a", "/b"]).AcquireAsync();
+        DbTransaction spared = await both.Handles[1].BeginTransactionAsync(Connection(), Patient);
+        NpgsqlConnection aborted = Connection();
+        await both.BeginTransactionAsync(aborted, Patient);
+        Task sleep = aborted.ExecuteAsync("SELECT pg_sleep(3600)", commandTimeout: 0);
+
+        await (await ClientAsync()).DeleteAsync(both.Handles[0].Path);
+
+        await Assert.ThrowsAnyAsync<DbException>(() => sleep.Soon());
+        await Task.Delay(200);
+        await spared.CommitAsync();
     }
 
     [Fact]

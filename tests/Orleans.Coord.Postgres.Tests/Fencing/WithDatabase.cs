@@ -68,6 +68,10 @@ public abstract class WithDatabase(SharedServer shared) : IAsyncLifetime
 
     protected Task<object?> AskAsync(string statements) => PostgresServer.AskAsync(Database, statements);
 
+    /// <summary>Ends a connection's server process, as an idle time-out does.</summary>
+    protected Task BreakAsync(DbConnection connection) =>
+        AskAsync($"SELECT pg_terminate_backend({((NpgsqlConnection)connection).ProcessID}, 60000)");
+
     protected async Task<int> BalanceAsync() => (int)(await AskAsync("SELECT balance FROM account"))!;
 
     /// <summary>Waits until a call has found another transaction in its way, and shows that it keeps waiting.</summary>

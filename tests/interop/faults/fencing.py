@@ -106,18 +106,24 @@ def overtake(bank, fault, cases, kind="fenced"):
         return [(word, bank.counts(name)) for word, name in zip(words, names)]
 
 
-def loses_nothing(bank, fault):
+def loses_nothing(bank, fault, kind="fenced"):
     cases = list(itertools.product(LEVELS, STEPS))
-    for case, (word, counts) in zip(cases, overtake(bank, fault, cases)):
+    for case, (word, counts) in zip(cases, overtake(bank, fault, cases, kind)):
         was_in_time = case[1] == "committed"
         assert counts == [2 if was_in_time else 1] * 3, (case, counts)
         assert word in (None, "committed" if was_in_time else "refused:"), (case, word)
     return f"{len(cases)} cases"
 
 
+@suite.long_only
 def test_frozen(bank):
     """a holder that is frozen at any step, at any isolation level, loses no update"""
     return loses_nothing(bank, "frozen")
+
+
+def test_frozen_without_limit(bank):
+    """without an idle time-out, the successor ends a frozen holder's transaction, and no update is lost"""
+    return loses_nothing(bank, "frozen", "patient")
 
 
 def test_unfenced(bank):

@@ -1,12 +1,15 @@
 using System.Data;
 using System.Data.Common;
+using System.Threading.Channels;
 using Dapper;
 using Microsoft.Data.Sqlite;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Npgsql;
 using Orleans.Coord.Client;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Recipes;
 
 namespace Orleans.Coord.Postgres.Tests.Fencing;
@@ -179,6 +182,24 @@ public sealed class FencedTransactionTests(SharedServer shared) : WithDatabase(s
 
         static async Task<TreeIdentity> IdentityAsync(Replica of) =>
             await TreeIdentity.OfAsync(await of.Services.GetRequiredService<CoordDataSource>().GetAsync(), default);
+    }
+
+    [Fact]
+    public async Task A_singletons_next_run_waits_for_the_transaction_of_the_last()
+    {
+        var runs = Channel.CreateUnbounded<(CoordHandle Handle, TaskCompletionSource End)>();
+        HostApplicationBuilder builder = Replica.Builder();
+        builder.Services.AddSingleton(runs.Writer).AddCoordSingleton<Importer>("Importer");
+        builder.AddCoordPostgres(Database);
+        Own(await Replica.StartAsync(builder));
+
+        (CoordHandle first, TaskCompletionSource end) = await runs.Reader.ReadAsync().AsTask().Soon();
+        DbTransaction open = await first.BeginTransactionAsync(Connection(), Patient);
+        end.SetResult();
+
+        (CoordHandle second, _) = await runs.Reader.ReadAsync().AsTask().Soon();
+        await FollowsAsync(open, second.BeginTransactionAsync(Connection()));
+        await Assert.ThrowsAsync<NotHeldException>(() => first.BeginTransactionAsync(Connection()));
     }
 
     [Fact]
@@ -491,5 +512,15 @@ public sealed class FencedTransactionTests(SharedServer shared) : WithDatabase(s
         await WaitsAsync(second);
         await first.CommitAsync();
         return await second.Soon();
+    }
+
+    private sealed class Importer(ChannelWriter<(CoordHandle, TaskCompletionSource)> runs) : ICoordSingleton
+    {
+        public Task RunAsync(CoordSingletonRun run, CancellationToken cancellationToken)
+        {
+            var end = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            runs.TryWrite((run.Handle, end));
+            return end.Task.WaitAsync(cancellationToken);
+        }
     }
 }

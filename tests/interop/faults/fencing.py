@@ -1,14 +1,16 @@
 """Fenced transactions with real processes: no update is lost, and a job writes each occurrence once."""
 
 import contextlib
+import copy
 import itertools
 import random
 import signal
 import subprocess
 import sys
 import time
+import types
 
-from lab import applications, databases, postgres, servers, suite, zkwire
+from lab import applications, clusters, databases, postgres, servers, suite, zkwire
 from lab.zkwire import HOST
 
 SUITES = [suite.Suite("fencing", part="stores", minutes=15, short=True, long_options=["--long"])]
@@ -147,6 +149,17 @@ def test_cut_off(bank):
 def test_freed(bank):
     """a holder whose lock is freed at any step loses no update"""
     return loses_nothing(bank, "freed")
+
+
+@suite.long_only
+def test_namespace(bank):
+    """holders fence each other if one reaches a namespace at its port, and the other by its name"""
+    with clusters.Cluster(3) as cluster:
+        cluster.create("acme")
+        tenant = copy.copy(bank)
+        tenant.server = types.SimpleNamespace(
+            port=cluster.port("acme", 1), address=f"{cluster.silos[2].address};Namespace=acme")
+        return loses_nothing(tenant, "frozen", "patient")
 
 
 @suite.long_only

@@ -47,8 +47,8 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
     internal bool IsDisposed => Volatile.Read(ref _disposed);
 
     /// <summary>Whether the servers are known to exist, so that it is worth waiting for their return.</summary>
-    internal bool KnowsServers => _whole?.KnowsServers
-        ?? (_options.HasGuestSilo || Volatile.Read(ref _hasConnected) || _current is { SessionId: not 0 });
+    internal bool KnowsServers => _whole?.KnowsServers ?? (!Volatile.Read(ref _hasLeft)
+        && (_options.HasGuestSilo || Volatile.Read(ref _hasConnected) || _current is { SessionId: not 0 }));
 
     /// <summary>The current session's state; <see cref="SessionState.Connecting"/> before the first one.</summary>
     public SessionState State
@@ -157,7 +157,7 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
 
     /// <summary>
     /// Ends the session because its way to the servers is about to close. Later sessions never connect. So a service
-    /// that stops later waits until it is cancelled, where a disposed source would make it fail.
+    /// that stops a moment later is cancelled while it waits, where a disposed source would make it fail.
     /// </summary>
     /// <inheritdoc cref="Session.LeaveAsync" path="/param"/>
     internal Task LeaveAsync(bool hasWorkEnded)
@@ -219,6 +219,7 @@ public sealed class CoordDataSource : IAsyncDisposable, IDisposable
         if (_hasLeft)
         {
             options = _options.Clone();
+            options.ConnectTimeout = new CoordClientOptions().ConnectTimeout;
             options.GrainCallback = static (_, _) => throw new IOException(Session.Stopping);
         }
 

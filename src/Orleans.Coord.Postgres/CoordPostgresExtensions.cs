@@ -38,7 +38,7 @@ public static class CoordPostgresExtensions
         try
         {
             GuestServices.Add(
-                builder.Services, options.Settings, options.SessionTimeout, typeof(CoordPostgresOptions),
+                builder.Services, options.Settings, options.SessionTimeout, options,
                 (silo, services, loggers) => Place(silo, connection, options, services, loggers));
         }
         catch (StartupException e)

@@ -50,6 +50,11 @@ internal static class MembershipStatements
         DELETE FROM coord_cluster WHERE cluster_id = @DeploymentId
         """;
 
+    public const string Delete = $"""
+        WITH gone AS (DELETE FROM coord_silo s WHERE {OfSilo})
+        UPDATE coord_cluster SET version = version + 1 WHERE cluster_id = @DeploymentId
+        """;
+
     // Status 3 is active.
     public const string DeleteDefunct =
         "DELETE FROM coord_silo WHERE cluster_id = @DeploymentId AND alive < @IAmAliveTime AND status <> 3";

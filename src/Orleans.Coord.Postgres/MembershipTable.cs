@@ -33,6 +33,9 @@ internal sealed class MembershipTable(Database database, string cluster) : IMemb
     public Task<bool> RenewAsync(SiloAddress silo, SiloLabel label) =>
         ChangeAsync(MembershipStatements.Renew, [.. ValuesOf(silo), new("SiloName", label.ToString())]);
 
+    /// <summary>Deletes a dead silo's row.</summary>
+    public Task DeleteAsync(SiloAddress silo) => ChangeAsync(MembershipStatements.Delete, ValuesOf(silo));
+
     /// <summary>Declares silos dead without a vote, and returns their rows as they were.</summary>
     /// <param name="hasEnded">Chooses among the rows that are not dead.</param>
     public async Task<List<SiloRow>> DeclareDeadAsync(Func<SiloRow, bool> hasEnded)

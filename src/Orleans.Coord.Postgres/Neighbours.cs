@@ -12,7 +12,10 @@ namespace Orleans.Coord.Postgres;
 /// <param name="logger">Learns who gives way.</param>
 internal sealed partial class Neighbours(MembershipTable table, ReplicaPlan plan, ILogger logger)
 {
+    private static readonly TimeSpan _pause = SiloRow.Period / 10;
+
     private readonly ConcurrentQueue<long> _leftSessions = [];
+    private bool _hasStarted;
 
     /// <summary>The sessions of the processes that were found gone. It returns each only once.</summary>
     public IEnumerable<long> TakeLeftSessions()
@@ -28,16 +31,20 @@ internal sealed partial class Neighbours(MembershipTable table, ReplicaPlan plan
     public async Task MakeRoomAsync(CancellationToken cancelled)
     {
         // A debugger kills its program, and the next start has another port. Orleans would wait 20 s for the old one.
-        foreach (SiloRow ended in await table.DeclareDeadAsync(static row => row.HasEndedHere))
+        // Only a first start judges other processes. Two clones that look alike would otherwise end each other in turn.
+        foreach (SiloRow ended in await table.DeclareDeadAsync(
+            row => (!_hasStarted || row.Label?.Process == ProcessMark.Own) && row.HasEndedHere(plan.Address)))
         {
-            if (ended.Label is { Session: not 0, Process.IsGone: true } label)
+            // Such a clone would also seem gone while it holds its locks. So in production they wait for the time-out.
+            if (ended.Label is { GivesWay: true, Session: not 0, Process.IsGone: true } label)
             {
                 _leftSessions.Enqueue(label.Session);
             }
         }
 
+        _hasStarted = true;
         await DisplaceAsync();
-        if (await FindRenewingAsync(IsInTheWay, SiloRow.Lifetime, cancelled) is { } other)
+        if (await OutwaitAsync(IsInTheWay, SiloRow.Lifetime, cancelled) is { } other)
         {
             throw new StartupException(RefusalBeside(other));
         }
@@ -59,20 +66,38 @@ internal sealed partial class Neighbours(MembershipTable table, ReplicaPlan plan
     public async Task<bool> IsFreeAsync(SiloAddress own, CancellationToken cancelled)
     {
         // Most often, the row is that of a container that has crashed. So one overdue renewal counts as its end.
-        SiloRow? living = await FindRenewingAsync(
-            row => row.IsOpen && row.Endpoint.Equals(own.Endpoint), 1.5 * SiloRow.Period, cancelled);
+        if (await OutwaitAsync(row => row.Endpoint.Equals(own.Endpoint), 1.5 * SiloRow.Period, cancelled) is { } twin)
+        {
+            SharesAddress(logger, plan.Port == 0 && !plan.IsProgram ? LogLevel.Debug : LogLevel.Warning, twin);
+            return false;
+        }
 
-        // The generation comes from the silo's clock. To Orleans, a later one at this address is this silo's successor.
-        return living is null
-            && !table.Rows.Any(row => row.Endpoint.Equals(own.Endpoint) && row.Silo.Generation >= own.Generation);
+        // The generation comes from a silo's clock, which may have been ahead. To Orleans, even a dead silo with a
+        // later one at this address is this silo's successor.
+        foreach (SiloRow later in table.Rows.Where(
+            row => !row.IsOpen && row.Endpoint.Equals(own.Endpoint) && row.Silo.Generation > own.Generation))
+        {
+            await table.DeleteAsync(later.Silo);
+        }
+
+        return !table.Rows.Any(row => row.Silo.Equals(own));
     }
 
+    /// <summary>Whether this silo must give up its place, because of another one that lives.</summary>
+    /// <param name="other">The other one.</param>
+    /// <param name="isJoining">Whether this one has not joined yet.</param>
+    public bool MustLeaveFor(SiloRow other, bool isJoining) =>
+        IsInTheWay(other) && (isJoining || (plan.GivesWay && other.Label?.GivesWay != true));
+
+    /// <summary>Whether no probe can reach a silo, so that missed ones say nothing about it.</summary>
+    public bool IsApart(SiloRow row) => row.IsApartFrom(plan.Address);
+
     /// <summary>Whether a silo is on a loopback that is not this one's, or the other way round, and stays.</summary>
-    public bool IsInTheWay(SiloRow row) => row.IsOpen && row.IsApartFrom(plan.Address) && !MustGiveWay(row);
+    public bool IsInTheWay(SiloRow row) => row.IsOpen && IsApart(row) && !MustGiveWay(row);
 
     /// <summary>Whether a silo runs in Development on another machine's loopback, and this one does not.</summary>
     public bool MustGiveWay(SiloRow row) =>
-        row is { IsOpen: true, Label.GivesWay: true } && !plan.GivesWay && row.IsApartFrom(plan.Address);
+        row is { IsOpen: true, Label.GivesWay: true } && !plan.GivesWay && IsApart(row);
 
     /// <summary>Why this silo cannot run beside one that <see cref="IsInTheWay"/>.</summary>
     public string RefusalBeside(SiloRow other) =>
@@ -86,32 +111,43 @@ internal sealed partial class Neighbours(MembershipTable table, ReplicaPlan plan
             _ => "Stop the one on the loopback, or give it another CoordPostgresOptions.Address or Name.",
         };
 
-    // A young row proves nothing, because its process may just have been killed. So this waits until one of the rows
-    // is renewed, or until all have reached the limit.
-    private async Task<SiloRow?> FindRenewingAsync(
-        Func<SiloRow, bool> isWanted, TimeSpan limit, CancellationToken cancelled)
+    // A row's age proves nothing. A young one's process may just have been killed, and an old one's may have found the
+    // database away. So this watches the rows. It returns one that is renewed, or else declares them all dead.
+    private async Task<SiloRow?> OutwaitAsync(
+        Func<SiloRow, bool> isWanted, TimeSpan patience, CancellationToken cancelled)
     {
-        Dictionary<SiloAddress, DateTime> firstSeen = [];
-        while (true)
+        await table.ReadAll().WaitAsync(cancelled);
+        Dictionary<SiloAddress, DateTime> watched = table.Rows.Where(row => row.IsOpen && isWanted(row))
+            .ToDictionary(static row => row.Silo, static row => row.Renewed);
+
+        // The pauses are counted, because the time in which the database is slow is no silo's fault.
+        for (TimeSpan waited = TimeSpan.Zero; waited < patience; waited += _pause)
         {
-            await table.ReadAll().WaitAsync(cancelled);
-            SiloRow[] young = [.. table.Rows.Where(row => isWanted(row) && row.IsYoungerThan(limit))];
-            if (young.Length == 0)
+            SiloRow[] open = [.. table.Rows.Where(row => row.IsOpen && watched.ContainsKey(row.Silo))];
+            if (open.Length == 0)
             {
                 return null;
             }
 
-            foreach (SiloRow row in young)
+            if (Array.Find(open, row => row.Renewed != watched[row.Silo]) is { } living)
             {
-                if (!firstSeen.TryAdd(row.Silo, row.Renewed) && row.Renewed > firstSeen[row.Silo])
-                {
-                    return row;
-                }
+                return living;
             }
 
-            await Task.Delay(SiloRow.Period / 10, cancelled);
+            await Task.Delay(_pause, cancelled);
+            await table.ReadAll().WaitAsync(cancelled);
         }
+
+        await table.DeclareDeadAsync(
+            row => watched.TryGetValue(row.Silo, out DateTime renewed) && row.Renewed == renewed);
+        return table.Rows.FirstOrDefault(row => row.IsOpen && watched.ContainsKey(row.Silo));
     }
+
+    [LoggerMessage(
+        EventId = 1306,
+        Message = "This replica takes another port, because {Replica} has the same address and port. If the replicas "
+            + "should connect directly, give each the address at which the others reach it")]
+    private static partial void SharesAddress(ILogger logger, LogLevel level, SiloRow replica);
 
     [LoggerMessage(
         1304, LogLevel.Warning,

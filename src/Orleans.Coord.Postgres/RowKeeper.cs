@@ -30,11 +30,11 @@ internal sealed partial class RowKeeper(
     private bool IsJoining => table.Rows.Any(row => row.Silo.Equals(self) && row.Entry.Status == SiloStatus.Joining);
 
     /// <summary>
-    /// Whether a silo lives, and either it or this one has not joined yet. Behind a firewall, each misses the other's
-    /// probes. A vote would end the new one before anybody has read why, or even the one that serves.
+    /// Whether a silo lives, and either it or this one has not joined yet, or it is on another machine's loopback. Each
+    /// then misses the other's probes. A vote would end the new one before anybody has read why, or one that serves.
     /// </summary>
-    public bool Spares(SiloAddress silo) =>
-        Others.Any(row => row.Silo.Equals(silo) && (row.Entry.Status == SiloStatus.Joining || IsJoining));
+    public bool Spares(SiloAddress silo) => Others.Any(row =>
+        row.Silo.Equals(silo) && (row.Entry.Status == SiloStatus.Joining || IsJoining || neighbours.IsApart(row)));
 
     // Orleans inserts the row in the stage before this one, and gives it up in an earlier one.
     public void Participate(ISiloLifecycle observer) => observer.Subscribe(
@@ -78,14 +78,15 @@ internal sealed partial class RowKeeper(
     {
         await RenewAsync();
 
-        // Two silos that start at the same moment have not seen each other before.
+        // Two silos may not have seen each other at their starts. After an outage, Orleans reads only much later.
+        await table.ReadAll();
         SiloRow[] others = Others;
         if (others.Any(neighbours.MustGiveWay))
         {
             await neighbours.DisplaceAsync();
         }
 
-        if (IsJoining && others.FirstOrDefault(neighbours.IsInTheWay) is { } other)
+        if (Array.Find(others, row => neighbours.MustLeaveFor(row, IsJoining)) is { } other)
         {
             end.Drop(neighbours.RefusalBeside(other));
         }

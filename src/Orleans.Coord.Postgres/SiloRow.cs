@@ -22,23 +22,24 @@ internal sealed record SiloRow(MembershipEntry Entry, SiloLabel? Label, DateTime
     /// <summary>Whether its silo has neither left nor been declared dead.</summary>
     public bool IsOpen => Entry.Status != SiloStatus.Dead;
 
-    /// <summary>Whether its silo is in the cluster, or wants to be, and renews the row.</summary>
-    public bool Lives => Entry.Status is SiloStatus.Joining or SiloStatus.Active && IsYoungerThan(Lifetime);
+    /// <summary>
+    /// Whether its silo is in the cluster, or wants to be, and renews the row. 0.6.0 writes its own clock's time. If
+    /// that was far ahead, the row must not live until then.
+    /// </summary>
+    public bool Lives => Entry.Status is SiloStatus.Joining or SiloStatus.Active && Age.Duration() < Lifetime;
 
     /// <summary>Whether its silo has had this process's ports, and so its loopback.</summary>
-    public bool IsHere => Label is { } label
-        ? label.Process.Network == ProcessMark.Own.Network
-        : Entry.HostName == Dns.GetHostName();
+    public bool IsHere =>
+        Entry.HostName == Dns.GetHostName() && (Label is null || Label.Process.Network == ProcessMark.Own.Network);
 
     /// <summary>
     /// Whether its silo is known to have ended, because nobody listens at its port. Its process may live, and be
     /// building the next silo. Without a label, only an address on the loopback is known to be this machine's.
     /// </summary>
-    public bool HasEndedHere => IsOpen && IsHere && (Label is not null || IPAddress.IsLoopback(Endpoint.Address))
+    /// <param name="own">This process's address. Clones of a running machine may differ in nothing else.</param>
+    public bool HasEndedHere(IPAddress own) => IsOpen && IsHere
+        && (IPAddress.IsLoopback(Endpoint.Address) || (Label is not null && Endpoint.Address.Equals(own)))
         && FreePorts.IsFree(Endpoint.Port, ListenAddress.ForProtected(Endpoint.Address));
-
-    /// <summary>0.6.0 writes its own clock's time. If that was far ahead, the row must not live until then.</summary>
-    public bool IsYoungerThan(TimeSpan limit) => Age < limit && Age > -Lifetime;
 
     /// <summary>Whether its silo and one of this process at an address would each dial their own loopback.</summary>
     public bool IsApartFrom(IPAddress own) =>

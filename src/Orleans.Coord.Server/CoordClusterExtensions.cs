@@ -184,7 +184,7 @@ public static class CoordClusterExtensions
         configure(options);
         if (options.Folder is not null)
         {
-            ConfiguredSettings.AddTo(options.Settings, configuration, options.Way, nameof(options.ClientPort));
+            ConfiguredSettings.AddTo(options.Settings, configuration, options.Way, options.ClientPort);
         }
 
         ConfiguredSettings.ShareWithClients(services);

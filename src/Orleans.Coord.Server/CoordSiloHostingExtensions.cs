@@ -26,9 +26,7 @@ public static class CoordSiloHostingExtensions
         var options = new CoordSiloOptions();
         configure?.Invoke(options);
         ConfiguredSettings.ShareWithClients(builder.Services);
-        ConfiguredSettings.AddTo(
-            options.Settings, builder.Configuration, Ways.AddCoord, nameof(options.ClientPort),
-            nameof(options.ClientAddress));
+        ConfiguredSettings.AddTo(options.Settings, builder.Configuration, Ways.AddCoord, options.ClientPort);
         try
         {
             ApplicationLifecycle.Register(builder, options.Describe());

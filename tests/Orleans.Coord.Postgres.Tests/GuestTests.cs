@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -51,6 +52,32 @@ public sealed class GuestTests(SharedServer shared) : IClassFixture<SharedServer
     }
 
     [PostgresFact]
+    public async Task A_replica_whose_part_in_the_log_fails_begins_anew_and_leaps_as_a_new_process_would()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        await using Replica owner = await Replica.StartAsync(database);
+        await using Replica replica = await Replica.StartAsync(database);
+        SiloAddress former = replica.Silo!.Self;
+
+        // A defect: the loop that follows the owner throws.
+        const BindingFlags Private = BindingFlags.Instance | BindingFlags.NonPublic;
+        typeof(Server.Owner.OwnerSilo).GetField("_ownership", Private)!.SetValue(replica.Silo, null);
+        await Eventually.TrueAsync(() => replica.Silo?.Self.Equals(former) == false, "the replica joins again");
+        await owner.Host.StopAsync();
+        long before = await NextTokenAsync();
+
+        // While it is away, another owner could give out tokens that the database then loses.
+        await RejoinAsync(replica, database, "UPDATE coord_silo SET status = 6");
+        Assert.InRange(await NextTokenAsync() - before, 10_000, long.MaxValue);
+
+        async Task<long> NextTokenAsync()
+        {
+            await using CoordHandle held = await replica.Lock.AcquireAsync().Soon();
+            return held.FencingToken;
+        }
+    }
+
+    [PostgresFact]
     public async Task A_lock_and_a_schedule_work_before_the_start_and_in_a_service_above_the_call()
     {
         string database = await shared.Server.NewDatabaseAsync();
@@ -100,10 +127,14 @@ public sealed class GuestTests(SharedServer shared) : IClassFixture<SharedServer
         await Eventually.TrueAsync(
             async () => (await last.Source.Current.GetChildrenAsync("/busy")).Names.Count == 2, "the waiter queues");
 
+        Task<CoordHandle> next = last.Lock.AcquireAsync();
+        bool wasToldFirst = false;
+        forgotten.HandleLostToken.Register(() => wasToldFirst = !((IAsyncResult)next).AsyncWaitHandle.WaitOne(300));
+
         await owner.Host.StopAsync().Soon();
+        await next.Soon();
         Assert.True(worker.HasHeldToItsEnd);
-        Assert.True(forgotten.HandleLostToken.IsCancellationRequested);
-        await using CoordHandle next = await last.Lock.AcquireAsync().Soon();
+        Assert.True(wasToldFirst);
         Assert.Single((await last.Source.Current.GetChildrenAsync("/busy")).Names);
 
         await slow.Host.StopAsync(new CancellationToken(canceled: true)).Soon();
@@ -111,6 +142,17 @@ public sealed class GuestTests(SharedServer shared) : IClassFixture<SharedServer
         Assert.True(busy.HandleLostToken.IsCancellationRequested);
         Assert.Null(await last.Source.CreateLock("/busy").TryAcquireAsync().Soon());
 
+        // A request that only waits may outlast the stop too.
+        await using Replica waiting = await Replica.StartAsync(database);
+        await (await waiting.Source.CreateLock("/earlier").AcquireAsync().Soon()).DisposeAsync();
+        _ = waiting.Source.CreateLock("/busy").AcquireAsync();
+        await Eventually.TrueAsync(
+            async () => (await last.Source.Current.GetChildrenAsync("/busy")).Names.Count == 2, "the request queues");
+        await waiting.Host.StopAsync(new CancellationToken(canceled: true)).Soon();
+        Assert.Single((await last.Source.Current.GetChildrenAsync("/busy")).Names);
+
+        // A last flush, while the host's services are disposed, fails and does not hang.
+        await Assert.ThrowsAsync<CoordTimeoutException>(() => owner.Lock.AcquireAsync().Soon());
         Assert.All([owner, last], static replica => Assert.StartsWith(
             "The replicas of Shop keep their data", Assert.Single(replica.Lines).Text, StringComparison.Ordinal));
     }
@@ -145,6 +187,27 @@ public sealed class GuestTests(SharedServer shared) : IClassFixture<SharedServer
             }
         });
         Assert.Contains("Coord:MaxTreeBytes", full.Message, StringComparison.Ordinal);
+    }
+
+    [PostgresFact]
+    public async Task The_configuration_opens_no_port_and_the_log_names_what_it_has_in_vain()
+    {
+        HostApplicationBuilder builder = Replica.Builder();
+        builder.Configuration.AddInMemoryCollection(
+        [
+            new("Coord:ClientPort", "0"), new("Coord:FourLetterWords", "ruok"), new("Coord:Name", "Bound"),
+            new("Coord:Address", "192.0.2.1"), new("Coord:MaxTreeByte", "1"),
+        ]);
+        string database = await shared.Server.NewDatabaseAsync();
+        await using Replica replica = await Replica.StartAsync(
+            Replica.Add(builder, database, coord => coord.Name = builder.Configuration["Coord:Name"]));
+
+        Assert.Null(await replica.Services.GetRequiredService<Server.CoordSilo>().Serving);
+        await replica.Host.StopAsync();
+        Assert.Equal(
+            ["Coord:Address", "Coord:ClientPort", "Coord:FourLetterWords", "Coord:MaxTreeByte"],
+            replica.Lines.Where(static line => line.Level == LogLevel.Warning)
+                .Select(static line => line.Text.Split(' ', ',')[3]).Order());
     }
 
     [PostgresFact]

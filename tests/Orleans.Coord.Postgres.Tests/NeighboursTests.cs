@@ -33,38 +33,83 @@ public sealed class NeighboursTests(SharedServer shared) : IClassFixture<SharedS
             .Select(static address => address.ToString()));
 
     [PostgresFact]
-    public async Task A_free_port_ends_only_a_silo_of_this_network_and_only_a_gone_process_loses_its_session()
+    public async Task A_free_port_ends_only_a_silo_of_this_network_and_only_a_developers_process_loses_its_session()
     {
         (Neighbours neighbours, string name) = await NewAsync("Production", "192.0.2.1");
-        ProcessMark gone = ProcessMark.Own with { Start = 1 };
-        await InsertAsync(name, "killed", "192.0.2.1", FreePorts.Find(), new(gone, false, Session: 7));
-        await InsertAsync(name, "rebuilt", "192.0.2.1", FreePorts.Find(), new(ProcessMark.Own, false, Session: 8));
-        await InsertAsync(name, "twin", "192.0.2.1", FreePorts.Find(), new(_elsewhere, false, Session: 9));
-        await InsertAsync(name, Dns.GetHostName(), "192.0.2.1", FreePorts.Find(), label: null);
+        (ProcessMark gone, string here) = (ProcessMark.Own with { Start = 1 }, Dns.GetHostName());
+        int[] ports = FreePorts.Find(8);
+        await InsertAsync(name, here, "127.0.0.1", ports[0], new(gone, GivesWay: true, Session: 7));
+        await InsertAsync(name, here, "127.0.0.1", ports[1], new(ProcessMark.Own, GivesWay: true, Session: 8));
+        await InsertAsync(name, here, "192.0.2.1", ports[2], new(gone, GivesWay: false, Session: 9));
 
+        // A container of another machine, two clones of this one, and a silo of 0.6.0.
+        await InsertAsync(name, here, "192.0.2.1", ports[3], new(_elsewhere, false));
+        await InsertAsync(name, here, "192.0.2.2", ports[4], new(gone, false));
+        await InsertAsync(name, "clone", "192.0.2.1", ports[5], new(gone, false));
+        await InsertAsync(name, here, "192.0.2.1", ports[6], label: null);
         await neighbours.MakeRoomAsync(CancellationToken.None).Soon();
 
-        Assert.Equal("killed rebuilt", await DeadAsync(name));
+        // A clone that differs in nothing has come, and has had this silo declared dead.
+        await InsertAsync(name, here, "192.0.2.1", ports[7], new(gone, false));
+        await neighbours.MakeRoomAsync(CancellationToken.None).Soon();
+
+        Assert.Equal(string.Join(' ', ports[..3].Order()), await DeadAsync(name, "port"));
         Assert.Equal([7], neighbours.TakeLeftSessions());
     }
 
     [PostgresFact]
-    public async Task An_address_is_taken_while_its_row_is_renewed_or_has_a_later_generation()
+    public async Task An_address_is_taken_while_its_row_is_renewed_however_old_an_outage_has_made_that()
     {
         (Neighbours neighbours, string name) = await NewAsync("Production", "192.0.2.1");
         await InsertAsync(name, "twin", "192.0.2.1", 11111, new(_elsewhere, false));
 
-        Assert.False(await WhileRenewedAsync(name, IsFreeAsync(generation: 6)));
+        Assert.False(await AfterOutageAsync(name, IsFreeAsync));
 
-        await AgeAsync(name, "-1 minute");
-        Assert.Equal((true, false), (await IsFreeAsync(generation: 6), await IsFreeAsync(generation: 4)));
+        Assert.True(await IsFreeAsync());
+        Assert.Equal("twin", await DeadAsync(name));
 
-        // 0.6.0 has written this by its own clock, and has then been killed.
-        await AgeAsync(name, "1 day");
-        Assert.True(await IsFreeAsync(generation: 6));
+        Task<bool> IsFreeAsync() => neighbours.IsFreeAsync(
+            SiloAddress.New(IPAddress.Parse("192.0.2.1"), 11111, 6), CancellationToken.None).Soon();
+    }
 
-        Task<bool> IsFreeAsync(int generation) => neighbours.IsFreeAsync(
-            SiloAddress.New(IPAddress.Parse("192.0.2.1"), 11111, generation), CancellationToken.None).Soon();
+    [PostgresFact]
+    public async Task A_replica_keeps_its_port_although_a_dead_one_had_it_with_a_clock_that_was_ahead()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        await using Replica first = await Replica.StartAsync(database);
+        int port = FreePorts.Find();
+        await AskAsync(
+            database,
+            $"INSERT INTO coord_silo VALUES ('Shop', '127.0.0.1', {port}, {int.MaxValue}, 'Silo_1', 'ahead', 6, 0, '', "
+            + "now(), now()); UPDATE coord_cluster SET version = version + 1");
+        await using Replica second = await Replica.StartAsync(database);
+
+        await using Replica third = await Replica.StartAsync(database, coord => coord.Port = port);
+
+        await using Recipes.CoordHandle held = await third.Lock.AcquireAsync().Soon();
+        Assert.Equal(port, third.Silo!.Self.Endpoint.Port);
+    }
+
+    [PostgresFact]
+    public async Task A_developers_replica_that_has_joined_leaves_when_production_shows_itself()
+    {
+        string database = await shared.Server.NewDatabaseAsync();
+        await using Replica laptop = await Replica.StartAsync(database);
+        await AskAsync(
+            database,
+            $"INSERT INTO coord_silo VALUES ('Shop', '127.0.0.1', {FreePorts.Find()}, 5, 'Silo_1', 'server', 3, 0, '', "
+            + "now(), now()); UPDATE coord_cluster SET version = version + 1");
+
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                await AskAsync(database, "UPDATE coord_silo SET alive = now() WHERE host = 'server'");
+                await Task.Delay(300);
+                return (await laptop.HealthAsync()).Entries["coord-database"].Description!
+                    .Contains("runs on server", StringComparison.Ordinal);
+            },
+            "the laptop gives way");
+        Assert.Equal(3, await AskAsync(database, "SELECT status FROM coord_silo WHERE host = 'server'"));
     }
 
     [PostgresFact]
@@ -74,8 +119,8 @@ public sealed class NeighboursTests(SharedServer shared) : IClassFixture<SharedS
         (Neighbours laptop, _) = await NewAsync("Development", address: null, name);
         await InsertAsync(name, "server", "127.0.0.1", FreePorts.Find(), new(_elsewhere, GivesWay: true));
 
-        var refusal = await WhileRenewedAsync(
-            name, Assert.ThrowsAsync<StartupException>(() => laptop.MakeRoomAsync(CancellationToken.None)));
+        var refusal = await AfterOutageAsync(
+            name, () => Assert.ThrowsAsync<StartupException>(() => laptop.MakeRoomAsync(CancellationToken.None)));
         Assert.Contains("runs on server", refusal.Message, StringComparison.Ordinal);
         Assert.Equal("", await DeadAsync(name));
 
@@ -102,13 +147,17 @@ public sealed class NeighboursTests(SharedServer shared) : IClassFixture<SharedS
         shared.Server.ConnectionString,
         $"UPDATE coord_silo SET alive = now() + interval '{interval}' WHERE cluster_id = '{name}'");
 
-    private Task<object?> DeadAsync(string name) => AskAsync(
+    private Task<object?> DeadAsync(string name, string column = "host") => AskAsync(
         shared.Server.ConnectionString,
-        "SELECT coalesce(string_agg(host, ' ' ORDER BY host), '') FROM coord_silo "
+        $"SELECT coalesce(string_agg({column}::text, ' ' ORDER BY {column}), '') FROM coord_silo "
         + $"WHERE cluster_id = '{name}' AND status = 6");
 
-    private async Task<T> WhileRenewedAsync<T>(string name, Task<T> judgement)
+    // The rows are old when the judgement begins, and their silos renew them soon after.
+    private async Task<T> AfterOutageAsync<T>(string name, Func<Task<T>> judge)
     {
+        await AgeAsync(name, "-1 minute");
+        Task<T> judgement = judge();
+        await Task.Delay(300);
         await Eventually.TrueAsync(
             async () =>
             {

@@ -14,6 +14,18 @@ internal sealed class LostSources(CancellationTokenSource session)
 
     public CancellationToken Token { get; } = session.Token;
 
+    /// <summary>Whether no source is in use. Each handle has one until it is released.</summary>
+    public bool IsEmpty
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _sources.Count == 0;
+            }
+        }
+    }
+
     public CancellationTokenSource New()
     {
         var source = new Source(this, Interlocked.Increment(ref _made));

@@ -125,12 +125,13 @@ internal sealed partial class Session : IHeartbeatTarget
 
     /// <summary>Ends the session with its host. To holders and waiters, it is lost like any other.</summary>
     /// <param name="hasWorkEnded">
-    /// If false, some work has outlasted the host's patience. The session is then left to expire, which gives that work
-    /// time to notice its token.
+    /// If false, some work has outlasted the host's patience. A session with holders is then left to expire, which
+    /// gives them time to notice their tokens. One that only waits is closed, because it would block those behind it.
     /// </param>
     public async Task LeaveAsync(bool hasWorkEnded)
     {
-        End(new(SessionState.Expired, Stopping, SessionLost, IsUnclosed: hasWorkEnded && SessionId != 0));
+        bool closes = SessionId != 0 && (hasWorkEnded || LostSources.IsEmpty);
+        End(new(SessionState.Expired, Stopping, SessionLost, IsUnclosed: closes));
         Task told = await _holdersTold.Task.ConfigureAwait(false);
         await told.WaitAsync(Options.CloseTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 

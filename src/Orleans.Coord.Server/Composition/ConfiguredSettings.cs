@@ -12,12 +12,21 @@ namespace Orleans.Coord.Server.Composition;
 /// </summary>
 internal static class ConfiguredSettings
 {
-    // These say who the silo is. The call's own options have them, under these names or others.
+    // These say who the silo is, and which ports it opens. That is for the call's own options to say, because the
+    // configuration may be shared with the program.
     private static readonly string[] _ofCall =
     [
         nameof(CoordSettings.Cluster), nameof(CoordSettings.Members), nameof(CoordSettings.MemberAddress),
         nameof(CoordSettings.ReplicaId), nameof(CoordSettings.Join), nameof(CoordSettings.DataDirectory),
         nameof(CoordSettings.EnsembleKey), nameof(CoordSettings.EnsembleKeyFile), nameof(CoordSettings.Storage),
+        nameof(CoordSettings.ClientPort), nameof(CoordSettings.ClientAddress), nameof(CoordSettings.AdminPort),
+    ];
+
+    // A silo without a port for clients refuses these.
+    private static readonly string[] _ofPort =
+    [
+        nameof(CoordSettings.ClientTls), nameof(CoordSettings.FourLetterWords),
+        nameof(CoordSettings.MaxConnectsPerSecond),
     ];
 
     // These say which servers a client has, and who it is there. So they are not meant for the client of our silo.
@@ -35,13 +44,19 @@ internal static class ConfiguredSettings
     /// <param name="settings">The code's.</param>
     /// <param name="configuration">The application's; null for none.</param>
     /// <param name="way">Settings without an effect in this way may be for the program, and are skipped.</param>
-    /// <param name="ofOptions">Further names to skip, because the call has options of these names.</param>
-    public static void AddTo(
-        IDictionary<string, string?> settings, IConfiguration? configuration, Ways way, params string[] ofOptions)
+    /// <param name="clientPort">The option of that name.</param>
+    /// <returns>The section's entries that neither the silo nor a client reads.</returns>
+    public static IConfigurationSection[] AddTo(
+        IDictionary<string, string?> settings, IConfiguration? configuration, Ways way, int? clientPort = null)
     {
         IConfigurationSection? section = configuration?.GetSection(SiloSettingNames.Section);
         HashSet<string> known = NamesIn(way);
-        known.ExceptWith([.. _ofCall, .. ofOptions]);
+        known.ExceptWith(_ofCall);
+        if (clientPort is null && CoordServerOptions.ValueOf(settings, nameof(CoordSettings.ClientPort)) is null)
+        {
+            known.ExceptWith(_ofPort);
+        }
+
         if (section?[nameof(CoordClientOptions.ConnectionString)] is not null)
         {
             known.RemoveWhere(CoordClientSettings.Has);
@@ -54,6 +69,12 @@ internal static class ConfiguredSettings
                 settings.TryAdd(name, value);
             }
         }
+
+        return
+        [
+            .. (section?.GetChildren() ?? []).Where(
+                entry => !known.Contains(entry.Key) && !CoordClientSettings.Has(entry.Key)),
+        ];
     }
 
     /// <summary>Sets the time-outs and limits that the section has for the client of our silo.</summary>
@@ -67,15 +88,6 @@ internal static class ConfiguredSettings
             .Where(setting => CoordClientSettings.Has(setting.Key) && !skipped.Contains(setting.Key))
             .Select(static setting => KeyValuePair.Create(setting.Path, setting.Value))).Build();
         CoordClientSettings.Read(own.GetSection(SiloSettingNames.Section), options);
-    }
-
-    /// <summary>The paths of the section's entries that neither a silo in this way nor a client would read.</summary>
-    public static IEnumerable<string> Unread(IConfiguration configuration, Ways way)
-    {
-        HashSet<string> known = NamesIn(way);
-        return configuration.GetSection(SiloSettingNames.Section).GetChildren()
-            .Where(setting => !known.Contains(setting.Key) && !CoordClientSettings.Has(setting.Key))
-            .Select(static setting => setting.Path);
     }
 
     private static HashSet<string> NamesIn(Ways ways) => Setting.All.Where(setting => setting.Declared.Ways.IsIn(ways))

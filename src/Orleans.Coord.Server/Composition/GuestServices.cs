@@ -28,12 +28,12 @@ internal static partial class GuestServices
     /// <param name="services">The application's.</param>
     /// <param name="settings">Those that the code gives by name.</param>
     /// <param name="sessionTimeout">Counts unless the configuration or the client's options have another.</param>
-    /// <param name="options">The type of the call's options, which the application may bind to our section.</param>
+    /// <param name="options">The call's options, which the application may bind to our section.</param>
     /// <param name="place">Completes the description.</param>
     /// <exception cref="StartupException">The application has a tree already.</exception>
     /// <exception cref="InvalidOperationException">It has a client without a key.</exception>
     public static void Add(
-        IServiceCollection services, IDictionary<string, string?> settings, TimeSpan sessionTimeout, Type options,
+        IServiceCollection services, IDictionary<string, string?> settings, TimeSpan sessionTimeout, object options,
         PlaceGuest place)
     {
         CoordSilo.RequireNone(services);
@@ -60,16 +60,23 @@ internal static partial class GuestServices
             var configuration = all.GetRequiredService<IConfiguration>();
             var silo = new CoordSiloOptions { GrainStorage = IClusterDatabase.ProviderName };
             settings.ToList().ForEach(silo.Settings.Add);
-            ConfiguredSettings.AddTo(silo.Settings, configuration, Ways.AddCoord);
-            IEnumerable<string> bound = options.GetProperties().Select(static option => $"Coord:{option.Name}");
-            foreach (string name in ConfiguredSettings.Unread(configuration, Ways.AddCoord)
-                .Except(bound, StringComparer.OrdinalIgnoreCase))
+            IConfigurationSection[] unread = ConfiguredSettings.AddTo(silo.Settings, configuration, Ways.AddCoord);
+            foreach (IConfigurationSection entry in unread)
             {
-                Unread(loggers.CreateLogger("Orleans.Coord.Silo"), name);
+                if (!IsInCode(entry))
+                {
+                    Unread(loggers.CreateLogger("Orleans.Coord.Silo"), entry.Path);
+                }
             }
 
             return WithRoomFor(GrainClientSetup.OptionsOf(all).SessionTimeout, silo);
         }
+
+        // The application may have passed the entry on itself.
+        bool IsInCode(IConfigurationSection entry) => settings.ContainsKey(entry.Key)
+            || options.GetType().GetProperties().Any(option =>
+                option.Name.Equals(entry.Key, StringComparison.OrdinalIgnoreCase)
+                && (entry.Value is null || entry.Value == $"{option.GetValue(options)}"));
     }
 
     private static GuestSilo SiloOf(IServiceProvider services) => services.GetRequiredService<GuestSilo>();
@@ -87,6 +94,7 @@ internal static partial class GuestServices
 
     [LoggerMessage(
         1303, LogLevel.Warning,
-        "The configuration has {Name}, which is no setting of AddCoordPostgres, so it is ignored. Check its spelling")]
+        "The configuration has {Name}, which AddCoordPostgres ignores. Check its spelling. The call's own options and "
+        + "the silo's ports are set in code")]
     private static partial void Unread(ILogger logger, string name);
 }

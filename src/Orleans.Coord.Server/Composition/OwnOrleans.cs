@@ -130,7 +130,7 @@ internal sealed partial class OwnOrleans : SiloOrleans
             {
                 await UntilDroppedAsync(_host!.Services);
                 await DiscardAsync(Interlocked.Exchange(ref _host, null));
-                RenewReplicas();
+                ForgetOldSilo();
                 await RejoinAsync();
             }
         }
@@ -157,9 +157,13 @@ internal sealed partial class OwnOrleans : SiloOrleans
         await work;
     }
 
-    // The old grains may not have given back their shares of the limits.
-    private void RenewReplicas()
+    private void ForgetOldSilo()
     {
+        // Other owners may come and go before this process is back. Like a new one, it then cannot vouch for the head.
+        Memory.Log = Memory.Log with { ServedEpoch = 0 };
+        _isSiloPortTaken = false;
+
+        // The old grains may not have given back their shares of the limits.
         LocalReplicas old = Replicas;
         Replicas = NewReplicas(Settings, old.Refusals);
         if (Replica is not null)

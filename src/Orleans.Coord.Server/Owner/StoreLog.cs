@@ -4,6 +4,7 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Runtime.Admin;
 using Orleans.Coord.Runtime.Figures;
 using Orleans.Coord.Runtime.Silo;
+using Orleans.Coord.Server.Clustered;
 using Orleans.Coord.Server.Composition;
 
 namespace Orleans.Coord.Server.Owner;
@@ -14,9 +15,11 @@ namespace Orleans.Coord.Server.Owner;
 /// <param name="description">What the silo is.</param>
 /// <param name="orleans">Has the store, and reaches the other silos.</param>
 /// <param name="loggers">For the ports.</param>
-internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans, ILoggerFactory loggers)
+internal sealed partial class StoreLog(SiloDescription description, SiloOrleans orleans, ILoggerFactory loggers)
     : ILogPlace, IMovingReplica
 {
+    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(2);
+
     private readonly CancellationTokenSource _stop = new();
     private readonly TaskCompletionSource<Exception> _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -114,17 +117,32 @@ internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans,
         _ = silo.Answered.ContinueWith(
             _answered.TrySetFromTask, CancellationToken.None, TaskContinuationOptions.NotOnCanceled,
             TaskScheduler.Default);
-        return _running = RunAsync(silo, services.GetRequiredService<ApplicationStore>(), dropped);
+        return _running = RunAsync(silo, services, dropped);
     }
 
-    private async Task RunAsync(OwnerSilo silo, ApplicationStore store, CancellationToken dropped)
+    private async Task RunAsync(OwnerSilo silo, IServiceProvider services, CancellationToken dropped)
     {
+        var store = services.GetRequiredService<ApplicationStore>();
         using var end = CancellationTokenSource.CreateLinkedTokenSource(_stop.Token, dropped);
         Task running = Task.Run(() => silo.RunAsync(store, end.Token), CancellationToken.None);
         await running.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (running.Exception?.InnerException is { } failure)
+        if (running.Exception?.InnerException is not { } failure)
+        {
+            return;
+        }
+
+        if (!description.IsGuest)
         {
             _failure.TrySetResult(failure);
+            return;
+        }
+
+        // Nobody restarts a healthy web server, so a guest has to begin anew by itself.
+        BeginsAnew(loggers.CreateLogger(OwnerLog.Category), failure);
+        await Task.Delay(_pause, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!end.IsCancellationRequested)
+        {
+            services.GetRequiredService<OrleansEnd>().Drop("It could no longer follow the log's owner.");
         }
     }
 
@@ -135,4 +153,10 @@ internal sealed class StoreLog(SiloDescription description, SiloOrleans orleans,
         _answered.TrySetCanceled(CancellationToken.None);
         await (Gateway?.DisposeAsync() ?? default);
     }
+
+    [LoggerMessage(
+        1307, LogLevel.Error,
+        "This replica has stopped following the log's owner, and joins the others anew. Please report this with the "
+        + "exception")]
+    private static partial void BeginsAnew(ILogger logger, Exception error);
 }

@@ -111,6 +111,14 @@ def test_frozen() -> None:
 
 
 @suite.long_only
+def test_own_orleans() -> None:
+    """process 1 ends when the application's own Orleans must, and says why"""
+    with Database() as database, Container(database, "fatal=the others gave it up", machine="web") as replica:
+        replica.await_line("Fatal error .* the others gave it up")
+        suite.eventually(lambda: not replica.runs, "the process ends", told=replica.tail)
+
+
+@suite.long_only
 def test_deployment() -> None:
     """in rolling deployments, each start says one line, nobody warns, and a forgotten lock moves at once"""
     with Database() as database, contextlib.ExitStack() as ends:
@@ -159,14 +167,13 @@ def test_production_after_laptop() -> None:
 
 @suite.long_only
 def test_one_address() -> None:
-    """a container with the address and the name of one that serves takes another port, and ends nobody"""
+    """a container with the address and the name of one that serves takes another port, and both serve"""
     with Database() as database, Container(database, f"address={SHARED_ADDRESS}", machine="web") as first:
         first.await_line("^holds the lock")
         with Container(database, f"address={SHARED_ADDRESS}", machine="web") as second:
-            suite.eventually(lambda: database.ask("SELECT count(*) FROM coord_silo") == "2", "a second row")
+            second.await_line("^has a session")
             assert database.ask("SELECT count(DISTINCT port) FROM coord_silo WHERE status <> 6") == "2"
-            first.await_tick()
-            assert not first.find(DROPPED), first.tail()
+            assert not first.find(DROPPED) and not first.says("lost the lock"), first.tail()
             first.stop()
             second.await_line("^holds the lock")
 
@@ -183,15 +190,15 @@ def usage_of(replica: Replica) -> tuple[int, int, int]:
 @suite.long_only
 def test_rejoins() -> str:
     """a replica that joins again and again keeps its lock, and leaves no thread, socket or memory behind"""
-    with Database() as database, Replica(database, LONG_SESSION) as replica:
+    with Database() as database, Replica(database, LONG_SESSION) as replica, contextlib.ExitStack() as ends:
         replica.await_line("^holds the lock")
-        replica.await_tick()
+        # Both are dropped each time, so each is now the owner, and now has links to the other.
+        ends.enter_context(Replica(database, LONG_SESSION)).await_line("^started")
         usages = [usage_of(replica)]
         for _ in range(options.rejoins):
             database.ask("UPDATE coord_silo SET status = 6; UPDATE coord_cluster SET version = version + 1")
-            suite.eventually(lambda: database.ask("SELECT count(*) FROM coord_silo WHERE status = 3") == "1",
-                             "it joins again", told=replica.tail)
-        replica.await_tick()
+            suite.eventually(lambda: database.ask("SELECT count(*) FROM coord_silo WHERE status = 3") == "2",
+                             "both join again", told=replica.tail)
         assert not replica.says("lost the lock"), replica.tail()
 
         # The pools of threads and connections vary by themselves, and each library that is loaded has two descriptors.

@@ -3,7 +3,7 @@ using CoordWeb;
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 
 // All processes with this name share their locks and jobs. Keep it if you rename the project.
-builder.AddCoordPostgres(builder.Configuration.GetConnectionString("db"), coord => coord.Name = "CoordWeb");
+builder.AddCoordPostgres("db", coord => coord.Name = "CoordWeb");
 builder.Services.AddShop();
 
 WebApplication app = builder.Build();

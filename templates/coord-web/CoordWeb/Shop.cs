@@ -4,7 +4,7 @@ using Orleans.Coord.Recipes;
 
 namespace CoordWeb;
 
-/// <summary>What the application does. The tests add it to a host that has no database.</summary>
+/// <summary>What the application does.</summary>
 public static class Shop
 {
     public static void AddShop(this IServiceCollection services)

@@ -127,12 +127,8 @@ internal sealed class PostgresCluster : IClusterDatabase, IDisposable
     };
 
     // Returns null if the port has no key, or if the program's settings protect it.
-    private OrleansTls? WithKey(IConnectionBuilder connections)
-    {
-        StoredKey? stored = _storedKey;
-        stored?.ReadFirst(connections);
-        return (stored?.Certificates ?? _plan.Key?.Certificates) is { } certificates ? new(certificates) : null;
-    }
+    private OrleansTls? WithKey(IConnectionBuilder connections) =>
+        _plan.Key is { } given ? new(given.Certificates) : _storedKey?.ReadFirst(connections);
 
     // Returns the key for the port, if that comes from the database.
     private async Task<StoredKey?> PrepareTablesAsync(NpgsqlConnection connection)

@@ -198,7 +198,7 @@ public sealed class AddCoordPostgresTests(SharedServer shared) : IClassFixture<S
         $"the replica on {host} is noticed");
 
     // A silo sends its greeting to whoever has passed the handshake.
-    private static async Task<bool> GreetsAsync(int port, string key)
+    internal static async Task<bool> GreetsAsync(int port, string key)
     {
         using var client = new TcpClient();
         await client.ConnectAsync(IPAddress.Loopback, port);

@@ -89,12 +89,14 @@ public sealed class RealDatabaseTests(SharedServer shared) : IClassFixture<Share
     }
 
     [PostgresFact]
-    public async Task Tables_of_the_last_release_get_the_messages_in_their_own_schema_or_the_account_gets_a_script()
+    public async Task Tables_of_the_last_release_get_the_messages_in_their_own_schema_and_with_their_own_rights()
     {
         string all = await shared.Server.NewDatabaseAsync();
         await AskAsync(all, Tables.Script + """
             DROP TABLE coord_message; CREATE SCHEMA AUTHORIZATION coord; CREATE USER humble;
-            GRANT SELECT, INSERT, UPDATE, DELETE ON coord_cluster, coord_silo, coord_record TO humble
+            GRANT SELECT, INSERT, UPDATE, DELETE ON coord_cluster, coord_silo, coord_record TO humble;
+            CREATE USER backup; GRANT SELECT ON coord_cluster, coord_silo, coord_record TO backup;
+            CREATE USER reports; ALTER DEFAULT PRIVILEGES GRANT ALL ON TABLES TO reports, PUBLIC
             """);
         using var humble = new Database($"{all};Username=humble", "The test's");
         var messages = new MessageTable(humble);
@@ -105,8 +107,15 @@ public sealed class RealDatabaseTests(SharedServer shared) : IClassFixture<Share
         await StartAsync(owner, static connection => Tables.CreateAsync(connection));
         Assert.Equal(
             "public", await AskAsync(all, "SELECT schemaname FROM pg_tables WHERE tablename = 'coord_message'"));
-        Assert.False(await messages.IsUsableAsync());
+        Assert.True(await messages.IsUsableAsync());
+        Assert.Equal("backup SELECT", await AskAsync(all, """
+            SELECT string_agg(account || ' ' || what, ',')
+            FROM unnest(ARRAY['backup', 'reports']) AS account, unnest(ARRAY['SELECT', 'INSERT']) AS what
+            WHERE has_table_privilege(account, 'coord_message', what)
+            """));
 
+        await AskAsync(all, "REVOKE ALL ON coord_message FROM humble");
+        Assert.False(await messages.IsUsableAsync());
         await AskAsync(all, await messages.ScriptAsync());
         Assert.True(await messages.IsUsableAsync());
     }

@@ -1,4 +1,5 @@
 using Orleans.Coord.Recipes;
+using static Orleans.Coord.Postgres.Tests.AddCoordPostgresTests;
 using static Orleans.Coord.Postgres.Tests.PostgresServer;
 
 namespace Orleans.Coord.Postgres.Tests;
@@ -38,6 +39,11 @@ public sealed class WayBackTests(SharedServer shared) : IClassFixture<SharedServ
         await using CoordHandle held = await beside.Lock.AcquireAsync().Soon();
         await using Replica newest = await StartAsync(database);
         Assert.Null(await newest.Lock.TryAcquireAsync().Soon());
+
+        int port = later.Silo!.Self.Endpoint.Port;
+        Assert.True(await GreetsAsync(port, (string)dumped!));
+        await AskAsync(database, "UPDATE coord_record SET modified = now() - interval '25 hours' WHERE key = ''");
+        await Eventually.TrueAsync(async () => !await GreetsAsync(port, (string)dumped!), "the dump opens nothing");
     }
 
     [PostgresFact]

@@ -44,6 +44,27 @@ public sealed class OwnershipTests
     }
 
     [Fact]
+    public void The_wait_after_a_loss_is_that_of_the_last_owner_if_its_sessions_were_longer()
+    {
+        var silo = new Ownership(new OwnerNote("b", "blue", 16), longestSessionMs: 40_000);
+        silo.Asked([new(new(2, 50), 2, SessionMs: 500_000)]);
+        long claimedMs = Run(silo, _ => Head(3, 100), _ => new(new(3, 101), 3, SessionMs: 120_000));
+        Assert.InRange(claimedMs, 120_000, 122_000);
+    }
+
+    [Theory]
+    [InlineData(5000, false)]
+    [InlineData(600_000, true)]
+    public void After_a_fail_over_a_far_owner_gets_time_to_tell_of_lost_writes(int silentMs, bool isReplaced)
+    {
+        var silo = new Ownership(new OwnerNote("b", "blue", 16)) { IsOwnerFar = true };
+        silo.Probed(quietMs: 0, new(new(3, 100), 3));
+        silo.ReadFailed();
+        long claimedMs = Run(silo, _ => Head(3, 100), nowMs => nowMs < silentMs ? null : new(new(3, 101), 3));
+        Assert.Equal(isReplaced, claimedMs >= 0);
+    }
+
+    [Fact]
     public void Without_a_time_out_to_wait_for_a_store_that_has_gone_back_is_never_claimed()
     {
         var silo = new Ownership(new OwnerNote("b", "blue", 16));
@@ -127,7 +148,7 @@ public sealed class OwnershipTests
     private static SeenHead Head(long epoch, long sequence) => new(new(epoch, sequence), new("a", "blue", 16));
 
     // Returns the time of the claim; -1 if there is none within ten minutes.
-    private static long Run(Ownership silo, Func<long, SeenHead?> headAt, Func<long, LogMemory> answerAt)
+    private static long Run(Ownership silo, Func<long, SeenHead?> headAt, Func<long, LogMemory?> answerAt)
     {
         OwnershipStep step = Ownership.First;
         for (long nowMs = 0; nowMs < 600_000; nowMs += step.AfterMs)
@@ -137,9 +158,12 @@ public sealed class OwnershipTests
                 return nowMs;
             }
 
-            step = step.Action == OwnershipAction.Ask
-                ? silo.Asked([answerAt(nowMs)])
-                : silo.Read(nowMs, headAt(nowMs), isYoungest: true);
+            step = step.Action switch
+            {
+                OwnershipAction.Ask => silo.Asked([answerAt(nowMs)]),
+                OwnershipAction.Probe => silo.Probed(quietMs: null, known: null),
+                _ => silo.Read(nowMs, headAt(nowMs), isYoungest: true),
+            };
         }
 
         return -1;

@@ -38,6 +38,7 @@ internal interface IOwnerSilo
 /// <param name="WallMs">What its own clock shows; null if it does not say.</param>
 /// <param name="LogTimeMs">The log's time; null if it does not know.</param>
 /// <param name="Zxid">The highest zxid that it knows an owner to have reached; null from a silo of 0.6.0.</param>
+/// <param name="SessionMs">The longest session time-out under the last owner that it knows; 0 for unknown.</param>
 [GenerateSerializer]
 [Immutable]
 [Alias("coord.OwnerReport")]
@@ -45,7 +46,7 @@ internal sealed record OwnerReport(
     [property: Id(0)] long ServedEpoch, [property: Id(1)] long QuietMs, [property: Id(2)] long Epoch,
     [property: Id(3)] long Sequence, [property: Id(4)] byte Level, [property: Id(5)] bool IsFull,
     [property: Id(6)] long LastServedEpoch, [property: Id(7)] long? WallMs, [property: Id(8)] long? LogTimeMs,
-    [property: Id(9)] long? Zxid);
+    [property: Id(9)] long? Zxid, [property: Id(10)] int SessionMs);
 
 /// <summary>Answers the probes of other silos. The key is its silo's address.</summary>
 [Alias("coord.IOwnerGrain")]

@@ -84,7 +84,7 @@ internal sealed class OwnerTunnels : IAsyncDisposable
                 : throw new StartupException($"The database has no application '{name}', only {known}."),
         };
         return await MessageTable.IsUsableAsync(connection) ? chosen : throw new StartupException(
-            "This account cannot use the table coord_message, or it is missing. Have the owner of the database run "
+            "This account cannot use the table coord_message, or it is missing. Have the owner of the tables run "
             + $"this script:\n\n{await Tables.ScriptForMessagesAsync(connection)}");
     }
 }

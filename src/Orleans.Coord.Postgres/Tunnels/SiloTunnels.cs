@@ -133,7 +133,7 @@ internal sealed partial class SiloTunnels : IDetour, IDisposable
                 return null;
             }
 
-            Task<Tunnel> opening = _board.OpenAsync($"{silo}", TunnelKind.Silo, race.Token);
+            Task<Tunnel> opening = OpenPatientlyAsync(silo, race.Token);
             await Task.WhenAny(direct, opening);
             if (!opening.IsCompletedSuccessfully && (await direct || _board.LacksTable))
             {
@@ -146,6 +146,22 @@ internal sealed partial class SiloTunnels : IDetour, IDisposable
         finally
         {
             await race.CancelAsync();
+        }
+    }
+
+    // The connection is there as soon as the database is back, and not only at Orleans' next attempt.
+    private async Task<Tunnel> OpenPatientlyAsync(IPEndPoint silo, CancellationToken cancelled)
+    {
+        while (true)
+        {
+            try
+            {
+                return await _board.OpenAsync($"{silo}", TunnelKind.Silo, cancelled);
+            }
+            catch (IOException) when (!_board.LacksTable && !_board.IsClosed)
+            {
+                await Task.Delay(_headStart, cancelled);
+            }
         }
     }
 
@@ -217,7 +233,7 @@ internal sealed partial class SiloTunnels : IDetour, IDisposable
     [LoggerMessage(
         1311, LogLevel.Error,
         "This replica cannot connect to the one at {Endpoint}. If that one runs, open its port, or let them talk "
-        + "through the database. For that, have the owner of the database run this script:\n\n{Script}")]
+        + "through the database. For that, have the owner of the tables run this script:\n\n{Script}")]
     private static partial void NeedsTable(ILogger logger, IPEndPoint endpoint, string script);
 
     private sealed class Dialler(SiloTunnels silo, IConnectionFactory sockets) : IConnectionFactory

@@ -52,7 +52,7 @@ internal readonly record struct OwnershipStep(OwnershipAction Action, int AfterM
 /// </summary>
 /// <param name="own">This silo, with the highest feature level that it can run.</param>
 /// <param name="longestSessionMs">
-/// With the longest session time-out, the silo goes on from a store that has gone back. With null, it refuses.
+/// With its own longest session time-out, the silo goes on from a store that has gone back. With null, it refuses.
 /// </param>
 internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
 {
@@ -70,6 +70,11 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
 
     // Only a probe tells the owner's time, its zxid, and whether its tree is full.
     private const int GlancesPerProbe = 15;
+
+    // A fail-over breaks the way to a far owner, and may lose writes that only that owner knows of. So it gets time to
+    // connect again before it is taken for dead, and more if this silo has seen the store fail.
+    private const int FarPatienceMs = 4000;
+    private const int FarPatienceAfterOutageMs = 8000;
 
     private const int WatchMs = 200;
 
@@ -98,6 +103,7 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
     private int _failures;
     private bool _hasAsked;
     private bool _isUnsure;
+    private bool _hasSeenOutage;
     private int _glancesLeft;
     private Loss? _loss;
     private HeadMark? _toldAt;
@@ -152,7 +158,7 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
         {
             (State, _watched) = (OwnershipState.RolledBack, null);
             return longestSessionMs is int waitMs
-                ? AwaitHolders(nowMs, head, waitMs)
+                ? AwaitHolders(nowMs, head, Math.Max(waitMs, Memory.SessionMs))
                 : new(OwnershipAction.Read, PulseMs);
         }
 
@@ -206,7 +212,7 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
     /// <summary>The store has not answered. The watch begins again, so that the owner gets its time too.</summary>
     public OwnershipStep ReadFailed()
     {
-        (State, _watched) = (OwnershipState.Watching, null);
+        (State, _watched, _hasSeenOutage) = (OwnershipState.Watching, null, true);
         // The owner may reach the store, although this silo does not.
         return !HasGoneBack && Head is { Note.IsReleased: false } head && head.Note.Cluster == own.Cluster
             && head.Note.Silo != own.Silo
@@ -219,8 +225,10 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
     public OwnershipStep Asked(IReadOnlyList<LogMemory?> answers)
     {
         Memory = answers.Aggregate(Memory, static (known, answer) => known.With(answer ?? LogMemory.None));
-        _hasAsked = HasHeardEnough(answers);
-        _isUnsure = !_hasAsked;
+        _isUnsure = !HasHeardEnough(answers);
+        bool awaitsOwner = IsOwnerFar && State == OwnershipState.Watching && Head is { Note.IsReleased: false }
+            && answers.Contains(null) && _unchangedMs < (_hasSeenOutage ? FarPatienceAfterOutageMs : FarPatienceMs);
+        _hasAsked = !_isUnsure && !awaitsOwner;
 
         // What they remember may be newer than the last read.
         return new(OwnershipAction.Read, _hasAsked ? 0 : WatchMs);
@@ -242,6 +250,7 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
         if (quietMs <= PulseMs + ProbeMs)
         {
             (State, _watched, _glancesLeft) = (OwnershipState.Following, null, GlancesPerProbe);
+            _hasSeenOutage = false;
             return Follow();
         }
 
@@ -256,9 +265,10 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
     /// <param name="hasServed">Whether it has come as far as to serve.</param>
     /// <param name="hasFailed">Whether it could not run the log. Another silo may have more luck.</param>
     /// <param name="zxid">The highest zxid that it is known to have reached.</param>
-    public OwnershipStep Ended(long nowMs, HeadMark written, bool hasServed, bool hasFailed, long zxid)
+    /// <param name="sessionMs">The longest session time-out that it has had.</param>
+    public OwnershipStep Ended(long nowMs, HeadMark written, bool hasServed, bool hasFailed, long zxid, int sessionMs)
     {
-        Memory = Memory.With(new(written, hasServed ? written.Epoch : 0, zxid));
+        Memory = Memory.With(new(written, hasServed ? written.Epoch : 0, zxid, sessionMs));
         _loss = written == default ? _loss : null;
         _failures = Math.Min(nowMs - _readAtMs > ForgivenAfterMs ? 0 : _failures, MostDoublings) + (hasFailed ? 1 : 0);
         _notBeforeMs = hasFailed ? nowMs + (WatchMs << _failures) : _notBeforeMs;

@@ -44,7 +44,8 @@ internal sealed record OwnerNote(string Silo, string Cluster, byte Level, bool I
 /// <param name="Newest">The newest head that is known to have been in the store.</param>
 /// <param name="ServedEpoch">The newest epoch whose owner is known to have served; 0 for none.</param>
 /// <param name="Zxid">The highest zxid that an owner is known to have reached.</param>
-internal sealed record LogMemory(HeadMark Newest, long ServedEpoch, long Zxid = 0)
+/// <param name="SessionMs">The longest session time-out under the owner of <paramref name="ServedEpoch"/>.</param>
+internal sealed record LogMemory(HeadMark Newest, long ServedEpoch, long Zxid = 0, int SessionMs = 0)
 {
     /// <summary>That of a silo which has just started.</summary>
     public static LogMemory None { get; } = new(default, 0);
@@ -52,7 +53,9 @@ internal sealed record LogMemory(HeadMark Newest, long ServedEpoch, long Zxid = 
     /// <summary>What two silos remember together.</summary>
     public LogMemory With(LogMemory other) => new(
         new(Math.Max(Newest.Epoch, other.Newest.Epoch), Math.Max(Newest.Sequence, other.Newest.Sequence)),
-        Math.Max(ServedEpoch, other.ServedEpoch), Math.Max(Zxid, other.Zxid));
+        Math.Max(ServedEpoch, other.ServedEpoch), Math.Max(Zxid, other.Zxid),
+        Math.Max(ServedEpoch < other.ServedEpoch ? 0 : SessionMs,
+            other.ServedEpoch < ServedEpoch ? 0 : other.SessionMs));
 
     /// <summary>
     /// What the claim of a store that has gone back must exceed. A silent silo may remember more than this one, and

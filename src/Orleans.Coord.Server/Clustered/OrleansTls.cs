@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net.Security;
 using System.Security.Authentication;
+using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.Extensions.DependencyInjection;
@@ -23,6 +24,12 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
 
     // As long as Orleans waits for a TLS handshake.
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// For a key that changes: finds the former one, which the port still takes. The dialling side then says in the
+    /// server's name which key it has, and is shown the certificate of that key.
+    /// </summary>
+    public Func<PeerCertificates?>? Former { get; init; }
 
     /// <summary>Protects the connections between silos.</summary>
     public void ProtectSilos(IServiceCollection services)
@@ -92,7 +99,24 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
     private void AcceptClient(IConnectionBuilder port) =>
         port.UseServerTls(Options((shown, chain) => certificates.Current.Trust.RefuseClient(shown, chain)));
 
-    private void AcceptSilo(IConnectionBuilder port) => port.UseServerTls(Options(RefuseSilo));
+    private void AcceptSilo(IConnectionBuilder port) => port.UseServerTls(Options((shown, chain) =>
+        Former?.Invoke() is { } former && former.Current.Trust.Refuse(shown, chain) is null
+            ? null
+            : RefuseSilo(shown, chain)));
+
+    private static string NameOf(PeerCertificates key) =>
+        $"{Convert.ToHexStringLower(SHA256.HashData(key.Current.Options.Certificate.GetPublicKey()), 0, 8)}.key";
+
+    private void ChooseCertificate(SslServerAuthenticationOptions handshake)
+    {
+        certificates.Current.Apply(handshake);
+        if (Former?.Invoke() is { } former)
+        {
+            handshake.ServerCertificateContext = null;
+            handshake.ServerCertificateSelectionCallback = (_, name) =>
+                (name == NameOf(former) ? former : certificates).Current.Options.Certificate;
+        }
+    }
 
     private string? RefuseSilo(X509Certificate2 shown, X509Chain? chain) =>
         certificates.Current.Trust.Refuse(shown, chain);
@@ -106,10 +130,10 @@ internal sealed class OrleansTls(PeerCertificates certificates, string serverNam
         RemoteCertificateValidation = (shown, chain, _) =>
             refuse(shown, chain) is { } reason ? throw new AuthenticationException(reason) : true,
         OnAuthenticateAsServer = (_, accepting) =>
-            certificates.Current.Apply((SslServerAuthenticationOptions)accepting.SslServerAuthenticationOptions),
+            ChooseCertificate((SslServerAuthenticationOptions)accepting.SslServerAuthenticationOptions),
         OnAuthenticateAsClient = (_, dialling) =>
         {
-            dialling.TargetHost = serverName;
+            dialling.TargetHost = Former is null ? serverName : NameOf(certificates);
             certificates.Current.Apply((SslClientAuthenticationOptions)dialling.SslClientAuthenticationOptions);
         },
     };

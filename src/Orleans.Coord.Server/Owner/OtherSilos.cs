@@ -22,6 +22,9 @@ internal sealed class OtherSilos(SiloAddress self, IServiceProvider services)
     /// <summary>Those that are active.</summary>
     public IEnumerable<SiloAddress> Active => Where(static status => status == SiloStatus.Active);
 
+    /// <summary>The last answer of each, however late it has come.</summary>
+    public IEnumerable<OwnerReport> LastReports => _reports.Values.OfType<OwnerReport>();
+
     /// <summary>Asks one of them for its report; null if it has no part in the log.</summary>
     public async Task<OwnerReport?> AskAsync(SiloAddress silo)
     {

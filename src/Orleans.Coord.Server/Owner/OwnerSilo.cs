@@ -104,7 +104,8 @@ internal sealed class OwnerSilo : IOwnerSilo
         return new(
             serving is null ? 0 : newest.Epoch, serving?.QuietMs ?? 0, newest.Epoch, newest.Sequence, _own.Level,
             serving?.IsFull == true, serving is null ? _memory.Log.ServedEpoch : newest.Epoch,
-            ReplicaPump.Now().WallMs, _clock.KnownMs, Math.Max(serving?.Zxid ?? 0, _memory.Log.Zxid));
+            ReplicaPump.Now().WallMs, _clock.KnownMs, Math.Max(serving?.Zxid ?? 0, _memory.Log.Zxid),
+            serving?.SessionMs ?? _memory.Log.SessionMs);
     }
 
     public Task WaitForOwnerAsync(CancellationToken cancelled) => _route.WaitAsync(cancelled);
@@ -274,6 +275,7 @@ internal sealed class OwnerSilo : IOwnerSilo
                 _clock.Follow(timeMs);
             }
 
+            _ownership.IsOwnerFar = _detour?.LeadsTo(route.Owner!.Endpoint) == true;
             NoteAnswer(stop);
         }
         else
@@ -281,7 +283,6 @@ internal sealed class OwnerSilo : IOwnerSilo
             route.Hold();
         }
 
-        _ownership.IsOwnerFar = route.Owner is { } owner && _detour?.LeadsTo(owner.Endpoint) == true;
         OwnershipStep next = _ownership.Probed(serves ? report!.QuietMs : null, MemoryOf(report));
         if (_ownership.State == OwnershipState.Following)
         {
@@ -310,17 +311,19 @@ internal sealed class OwnerSilo : IOwnerSilo
         _clock.Heard(
             [.. calls.Where(static call => call is { IsCompletedSuccessfully: true, Result.WallMs: not null })
                 .Select(static call => (call.Result!.WallMs!.Value, call.Result.LogTimeMs))]);
-        return _ownership.Asked(Answers());
+        return _ownership.Asked([.. Answers(), .. _others.LastReports.Select(MemoryOf)]);
 
-        // A call that fails without a time-out has met a process that is gone, or a silo without this log.
-        LogMemory?[] Answers() => Array.ConvertAll(calls, static call =>
-            !call.IsCompleted || call.Exception?.InnerException is TimeoutException ? null
+        // A call that fails without a time-out has met a process that is gone, or a silo without this log. But a way
+        // through the store also fails with the store.
+        LogMemory?[] Answers() => Array.ConvertAll(calls, call =>
+            !call.IsCompleted || call.Exception?.InnerException is TimeoutException
+                || (call.IsFaulted && _ownership.IsOwnerFar) ? null
             : MemoryOf(call.IsCompletedSuccessfully ? call.Result : null) ?? LogMemory.None);
     }
 
     private static LogMemory? MemoryOf(OwnerReport? report) => report is null ? null
         : new(new(report.Epoch, report.Sequence), Math.Max(report.ServedEpoch, report.LastServedEpoch),
-            report.Zxid ?? 0);
+            report.Zxid ?? 0, report.SessionMs);
 
     private async Task<OwnershipStep> OwnAsync(ApplicationStore store, CancellationToken stop)
     {
@@ -384,7 +387,8 @@ internal sealed class OwnerSilo : IOwnerSilo
             store.Note(failure);
         }
 
-        return _ownership.Ended(Environment.TickCount64, term.Written, hasServed, failure is not null, term.Zxid);
+        return _ownership.Ended(
+            Environment.TickCount64, term.Written, hasServed, failure is not null, term.Zxid, term.SessionMs);
     }
 
     // Returns only to raise the feature level, which a running replica cannot do.
@@ -497,8 +501,8 @@ internal sealed class OwnerSilo : IOwnerSilo
                 + "takes the log over when they answer, or when Orleans declares them dead.",
             OwnershipState.RolledBack when _rules.GoesOnAfterLoss =>
                 "The database has lost writes that it had confirmed, or is a copy of one that is still in use. The "
-                + $"replicas go on from it {_settings.MaxTimeout / 1000} s after the last owner of the newer log has "
-                + "stopped writing, when all holders have given up their locks.",
+                + $"replicas go on from it {Math.Max(_settings.MaxTimeout, _ownership.Memory.SessionMs) / 1000} s "
+                + "after the last owner of the newer log has stopped writing, when all holders have given up.",
             OwnershipState.RolledBack =>
                 "The store has lost writes that it had confirmed, so fencing tokens would be given out again. Bring "
                 + "its newest state back. To go on without these writes, stop all silos, and start them again.",

@@ -32,6 +32,7 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
     private volatile Upgrade? _upgrade = note.Upgrade;
     private volatile Replica? _replica;
     private long _zxid;
+    private volatile int _sessionMs;
 
     /// <summary>The replica; null until it is loaded.</summary>
     public RunningSilo? Silo { get; private set; }
@@ -48,6 +49,9 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
 
     /// <summary>The log's zxid at the last pulse.</summary>
     public long Zxid => Volatile.Read(ref _zxid);
+
+    /// <summary>The longest time-out of a session that it has found in the log, or may grant.</summary>
+    public int SessionMs => _sessionMs;
 
     /// <summary>The sessions that had ephemeral znodes when the replica ended; null if that is not known.</summary>
     public long[]? Holders { get; private set; }
@@ -98,6 +102,7 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
                 + "written these records. Choose another ServiceId, or bring the log's records back.");
         }
 
+        _sessionMs = settings.MaxTimeout;
         var storage = new ReplicaStorage(disk, Folder) { Owned = log => Prepare(log, ownership, import) };
         settings = settings with { FeatureLevel = note.Level };
         Silo = await OnOwnThread(() => RunningSilo.Open(
@@ -179,6 +184,7 @@ internal sealed class OwnerTerm(RecordDisk disk, OwnerNote note, SharedOwnerCloc
         }
 
         Volatile.Write(ref _zxid, log.Tree.LastApplied);
+        _sessionMs = log.Tree.Sessions.All.Select(static session => session.TimeoutMs).Append(_sessionMs).Max();
     }
 
     private void Leap(OwnedLog log, Ownership ownership, SnapshotImport? import)

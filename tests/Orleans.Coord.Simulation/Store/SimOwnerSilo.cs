@@ -15,7 +15,7 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
     private readonly OwnerClock _clock = new();
     private readonly Ownership _ownership = new(new OwnerNote($"m{number}", cluster, level), world.LongestSessionMs)
     {
-        IsOwnerFar = world.GoesOn && world.Random.OneIn(2),
+        IsOwnerFar = world.AreSilosFar,
     };
 
     private StoredRecord? _record;
@@ -140,7 +140,7 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
     private void Ask()
     {
         LogMemory?[] answers = [.. world.Silos.Where(other => other != this && other.Cluster == cluster)
-            .Select(other => !other.IsAlive ? LogMemory.None : Hears(other) ? other.Memory : null)];
+            .Select(other => IsKnownGone(other) ? LogMemory.None : Hears(other) ? other.Memory : null)];
         _clock.Heard(
             [.. world.Silos.Where(other => other != this && other.Cluster == cluster && Hears(other))
                 .Select(static other => (other.Now.WallMs, other._clock.KnownMs(other.Now)))],
@@ -148,8 +148,13 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         After(answers.Contains(null) ? Ownership.ProbeMs : 1, () => Take(_ownership.Asked(answers)));
     }
 
+    // No port refuses a connection through the store, so a dead owner is only silent to those that followed it.
+    private bool IsKnownGone(SimOwnerSilo other) => !other.IsAlive
+        && !(_ownership is { IsOwnerFar: true, Memory.ServedEpoch: > 0 } && _ownership.Head?.Note.Silo == other.Name);
+
     private bool Hears(SimOwnerSilo other) =>
-        other.IsAlive && !other.IsFrozen && world.NowMs >= Math.Max(UnreachableUntilMs, other.UnreachableUntilMs);
+        other.IsAlive && !other.IsFrozen && world.NowMs >= Math.Max(UnreachableUntilMs, other.UnreachableUntilMs)
+        && !((_ownership.IsOwnerFar || other._ownership.IsOwnerFar) && world.AreTunnelsBroken);
 
     private void Claim()
     {
@@ -248,6 +253,6 @@ internal sealed class SimOwnerSilo(SimStoreWorld world, int number, string clust
         _disk!.Dispose();
         (_disk, _replica) = (null, null);
         world.Trace(TraceKind.Halted, number, written.Epoch, reason);
-        Take(_ownership.Ended(world.NowMs, written, hasServed, hasFailed, zxid));
+        Take(_ownership.Ended(world.NowMs, written, hasServed, hasFailed, zxid, sessionMs: 0));
     }
 }

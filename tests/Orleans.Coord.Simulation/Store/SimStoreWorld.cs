@@ -52,6 +52,12 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
     /// </summary>
     public bool GoesOn => seed % 5 is 0 or 2;
 
+    /// <summary>Whether the silos reach each other through the store.</summary>
+    public bool AreSilosFar => GoesOn && seed % 2 == 0;
+
+    /// <summary>Whether such silos have not connected again since the store's fail-over.</summary>
+    public bool AreTunnelsBroken => HasStoreGoneBack && NowMs < _awayUntilMs + 2500;
+
     /// <summary>What <see cref="Ownership"/> waits for after a loss.</summary>
     public int? LongestSessionMs => !GoesOn ? null : bug == PlantedBug.GoOnAtOnce ? 0 : 30_000;
 
@@ -63,7 +69,7 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
     /// <summary>Whether no holder reaches an owner.</summary>
     public bool AreHoldersAway { get; private set; }
 
-    /// <summary>Whether only the one that has the lock reaches none. Nobody can then tell it that it has lost.</summary>
+    /// <summary>Whether only the one that has the lock reaches none, so that nobody can tell it of its loss.</summary>
     public bool IsHolderAway { get; private set; }
 
     public long NowMs => Scheduler.NowUs / 1000;
@@ -194,15 +200,16 @@ internal sealed class SimStoreWorld(ulong seed, PlantedBug bug, int traceLines) 
             "liveness", "not all silos know the owner");
 
         // Two missed probes, the watch, and the loading. That leaves a holder two of its six seconds.
-        int glanceMs = GoesOn ? 2 * Ownership.GlanceMs : 0;
+        // A far owner is watched by the head, and gets time to connect again.
+        int farMs = AreSilosFar ? 8000 : 0;
         (long clockErrorMs, bool wasStill) = (Checker.ClockErrorMs, Checker.IsTimeStill);
         owner.Dispose();
-        Await(4000 + glanceMs, "an owner after a kill", () => Owner?.Cluster == cluster);
+        Await(4000 + farMs, "an owner after a kill", () => Owner?.Cluster == cluster);
         Scheduler.RunFor(3000);
 
         // The owner's next step, a probe, the turn of a younger silo that may be too old, and the loading.
         Owner!.IsStopping = true;
-        Await(3500 + glanceMs, "an owner after a stop", () => Owner?.Cluster == cluster);
+        Await(3500 + farMs, "an owner after a stop", () => Owner?.Cluster == cluster);
 
         (int writes, int grants) = (Checker.Writes, Checker.Grants);
         Await(120_000, "a write and a grant", () => Checker.Writes > writes && Checker.Grants > grants);

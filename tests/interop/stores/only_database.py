@@ -177,7 +177,10 @@ def test_dump() -> None:
         old = replicas.holder(0)
         original.save(replicas.folder / "dump")
         copy.load(replicas.folder / "dump")
-        # A large database takes long to load.
+        # A large database takes long to load, and the original's key changes meanwhile.
+        original.query("UPDATE coord_record SET state_name = 'coord.former-key' WHERE state_name = 'coord.key'; "
+                       "INSERT INTO coord_record SELECT cluster_id, 'coord.key', 0, 0, '', "
+                       "encode(sha256('another'), 'base64')::bytea, 1 FROM coord_cluster")
         copy.query("UPDATE coord_silo SET alive = now() - interval '1 hour'")
         replicas.connection = copy.connection
         new = replicas.launch(1)
@@ -211,7 +214,7 @@ def test_full() -> None:
 
 @suite.long_only
 def test_way_back() -> None:
-    """the last release runs beside this one, and takes over again after the head has moved"""
+    """the last release runs beside this one, and takes over again after a loss and a move of the head"""
     previous = releases.program_of(releases.PREVIOUS, "tests/Postgres.Application", "Postgres.Application")
     with databases.Call() as database, Replicas(database.connection) as replicas:
         def start_previous() -> applications.Process:
@@ -223,10 +226,12 @@ def test_way_back() -> None:
 
         old = start_previous()
         old.await_line("^holds the lock")
-        database.query("UPDATE coord_record SET modified = now() - interval '1 month' WHERE state_name = 'coord.key'")
         (new,) = replicas.start(0)
         old.stop()
         new.await_line("^holds the lock")
+        lines = len(new.lines)
+        database.query("DELETE FROM coord_record WHERE state_name = 'coord.record'")
+        new.await_line("^holds the lock", lines)
         again = start_previous()
         while database.ask("SELECT count(*) FROM coord_record WHERE key LIKE '%/head-%'") == "0":
             coord(database.connection, "bench", "--clients", "1", "--depth", "1", "--znodes", "500")
@@ -234,8 +239,6 @@ def test_way_back() -> None:
         again.await_line("^holds the lock")
         again.await_line("^tick", len(again.lines))
         assert replicas.tokens() == sorted(set(replicas.tokens())), replicas.tokens()
-        assert database.ask("SELECT modified < now() - interval '1 day' FROM coord_record "
-                            "WHERE state_name = 'coord.key'") == "t", "the key has changed"
 
 
 if __name__ == "__main__":

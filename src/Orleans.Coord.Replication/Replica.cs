@@ -211,6 +211,9 @@ public sealed class Replica
     /// <summary>Whether the tree is so large that only writes that free space are accepted.</summary>
     public bool IsTreeFull => _disks.IsTreeFull;
 
+    /// <summary>The memory above which the tree is full.</summary>
+    public long MaxTreeBytes => _disks.MaxTreeBytes;
+
     /// <summary>Whether no majority has room on its disks and in memory, so that all members refuse writes.</summary>
     public bool IsGroupFull => _disks.IsGroupFull;
 

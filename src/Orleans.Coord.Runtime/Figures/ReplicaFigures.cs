@@ -59,6 +59,8 @@ internal static class ReplicaFigures
             new(
                 "coord_tree_full", Gauge, "1 if the tree fills its memory and writes are refused.",
                 Bit(replica.IsTreeFull)),
+            new("coord_tree_bytes", Gauge, "Memory of the tree.", replica.Machine.MemoryBytes),
+            new("coord_tree_max_bytes", Gauge, "Memory above which the tree is full.", replica.MaxTreeBytes),
             new(
                 "coord_group_full", Gauge, "1 if no majority has room on its disks and in memory.",
                 Bit(replica.IsGroupFull)),
@@ -290,11 +292,17 @@ internal static class ReplicaFigures
         foreach (ReplicaId id in voters.Concat(learners))
         {
             (string, string) label = ("member", id.ToString());
-            long lag = Math.Max(0, raft.Log.LastIndex.Value - raft.MatchOf(id).Value);
-            figures.Add(new("coord_member_lag", Gauge, "Entries by which a member is behind this leader.", lag)
+
+            // A new leader knows nothing about a member's log until that member has answered.
+            if (raft.MatchOf(id).Value is > 0 and var match
+                && Diagnostics.Zxids.Lag(raft.Log.LastIndex.Value, match) is { } lag)
             {
-                Label = label,
-            });
+                figures.Add(new("coord_member_lag", Gauge, "Entries by which a member is behind this leader.", lag)
+                {
+                    Label = label,
+                });
+            }
+
             figures.Add(new(
                 "coord_member_synced", Gauge, "1 if a member is up to date with this leader.", Bit(raft.IsCaughtUp(id)))
             {

@@ -18,7 +18,7 @@ internal static class EnsembleOverview
     private static readonly string[] _ofOne =
     [
         "znode_count", "approximate_data_size", "ephemerals_count", "global_sessions", "coord_term",
-        "coord_feature_level", "coord_backup_age_ms", "coord_backup_zxid",
+        "coord_feature_level", "coord_backup_age_ms", "coord_backup_zxid", "coord_tree_bytes", "coord_tree_max_bytes",
     ];
 
     /// <summary>Composes the whole view.</summary>
@@ -75,7 +75,7 @@ internal static class EnsembleOverview
         ["well"] = server.Problem is null ? server.IsSilent ? null : !server.LacksQuorum : false,
         ["state"] = server.Problem ?? (server.IsSilent ? "reports nothing" : server.LacksQuorum ? "has no quorum"
             : "serves clients"),
-        ["lag"] = server.Zxid is { } zxid && server.Role is not "standalone" ? newest - zxid : null,
+        ["lag"] = server.Role is "standalone" ? null : Zxids.Lag(newest, server.Zxid),
         ["term"] = server.Figure("coord_term"),
         ["feature_level"] = server.Figure("coord_feature_level"),
         ["compared"] = server.Figure("coord_digest_agreed_zxid") is > 0 and { } agreed

@@ -99,7 +99,7 @@ internal static class StatusChecks
     {
         long newest = serving.Max(static s => s.Zxid) ?? 0;
         return serving
-            .Where(s => s.Role is not "standalone" && newest - s.Zxid > FarBehind)
+            .Where(s => s.Role is not "standalone" && Zxids.Lag(newest, s.Zxid) > FarBehind)
             .Select(s => new Finding(
                 Severity.Warning, $"{s.Server} is {newest - s.Zxid:N0} writes behind.",
                 "It catches up by itself, unless its disk or network is too slow. Check again in a minute."));

@@ -152,7 +152,7 @@ internal static class StatusScreen
         [
             server.Server.ToString().EscapeMarkup(), role,
             server.Zxid is { } zxid ? Units.Hex(zxid) : Unknown,
-            server.Role == "standalone" ? "-" : server.Zxid is { } own ? $"{newest - own:N0}" : Unknown,
+            server.Role == "standalone" ? "-" : Zxids.Lag(newest, server.Zxid) is { } lag ? $"{lag:N0}" : Unknown,
             Units.Duration(server.RoundTrip), latency,
             Number(server.Connections), Number(server.Outstanding),
             .. withRate ? [Rate(server, before)] : (string[])[],

@@ -4,8 +4,8 @@ using System.Text.Json.Serialization;
 namespace Orleans.Coord.Client.Hosting;
 
 /// <summary>
-/// What a process with jobs, singletons or leader services tells about itself, in an ephemeral znode. The znode's name
-/// is the one that the process has among the hosts of jobs and of plain singletons. Nothing depends on this record.
+/// What a process tells about itself and its work, in an ephemeral znode. The znode's name is
+/// the one that the process has among the hosts of jobs and of plain singletons. Nothing depends on this record.
 /// </summary>
 /// <param name="Name">The process's name, as locks and statuses have it.</param>
 /// <param name="Standby">Whether it takes no work.</param>
@@ -19,6 +19,9 @@ internal sealed record ProcessRecord(
 {
     /// <summary>The parent of the processes' znodes.</summary>
     public const string Parent = "/coord-processes";
+
+    /// <summary>Its part in a log that is in a store; null if it has none.</summary>
+    public SiloRecord? Silo { get; init; }
 
     /// <summary>Reads a znode's data; null if it is something else.</summary>
     public static ProcessRecord? Parse(ReadOnlySpan<byte> data)
@@ -39,6 +42,25 @@ internal sealed record ProcessRecord(
 
     public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this, WorkJson.Default.ProcessRecord);
 }
+
+/// <summary>The silo of a process whose log is in a store.</summary>
+/// <param name="Address">Its address, as Orleans' logs have it.</param>
+/// <param name="OwnsLog">Whether it serves the log.</param>
+internal sealed record SiloRecord(string Address, bool OwnsLog)
+{
+    /// <summary>Whether it reaches the owner through the database, because no socket gets through.</summary>
+    public bool UsesDatabase { get; init; }
+
+    /// <summary>How full the tree is. Only the owner knows. It is coarse, because each change costs a write.</summary>
+    public int? TreePercent { get; init; }
+
+    /// <summary>The memory above which the tree is full. Only the owner knows.</summary>
+    public long? MaxTreeBytes { get; init; }
+}
+
+/// <summary>Among the services of a process whose log is in a store.</summary>
+/// <param name="DescribeAsync">Tells of its silo, or gives null while there is none. It never fails.</param>
+internal sealed record OwnSilo(Func<Task<SiloRecord?>> DescribeAsync);
 
 /// <summary>A leader service in one process.</summary>
 /// <param name="Service">The name of its class.</param>

@@ -20,6 +20,8 @@ internal sealed partial class WorkHost : BackgroundService, IHostedLifecycleServ
     /// <summary>The setting that keeps a host from taking work.</summary>
     public const string StandbySetting = "Coord:Standby";
 
+    private static readonly TimeSpan SiloPeriod = TimeSpan.FromSeconds(2);
+
     private readonly IServiceProvider _services;
     private readonly IConfiguration? _configuration;
     private readonly IDisposable? _reloads;
@@ -71,6 +73,9 @@ internal sealed partial class WorkHost : BackgroundService, IHostedLifecycleServ
         }
     }
 
+    /// <summary>Whether it keeps a record even without work, because it may own the log.</summary>
+    public bool IsListed { get; set; }
+
     private bool HasSingletons => Leaders.Any() || Singletons.Any();
 
     public ILogger LogOf(Type type) =>
@@ -112,7 +117,7 @@ internal sealed partial class WorkHost : BackgroundService, IHostedLifecycleServ
 
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        if (HostTool.IsRunning || !(HasSingletons || _services.GetServices<AddedJob>().Any())
+        if (HostTool.IsRunning || !(IsListed || HasSingletons || _services.GetServices<AddedJob>().Any())
             || _services.GetService<CoordDataSource>() is not { } source)
         {
             return;
@@ -136,16 +141,27 @@ internal sealed partial class WorkHost : BackgroundService, IHostedLifecycleServ
     private async Task KeepRecordAsync(CoordDataSource source, CancellationToken stop)
     {
         _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        var record = CoordRegistration.Start(source, $"{ProcessRecord.Parent}/{Id}", Describe());
+        var silo = _services.GetService<OwnSilo>();
+        byte[] told = await DescribeAsync(silo).ConfigureAwait(false);
+        var record = CoordRegistration.Start(source, $"{ProcessRecord.Parent}/{Id}", told);
+
+        // A silo does not report its changes.
+        using ITimer? looks = silo is null
+            ? null
+            : source.Options.TimeProvider.CreateTimer(_ => Publish(), null, SiloPeriod, SiloPeriod);
         try
         {
             while (true)
             {
                 await _changed.Task.WaitAsync(stop).ConfigureAwait(false);
                 _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-
-                // The registration keeps the newest data, and writes it as soon as it can.
-                await record.SetAsync(Describe(), stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                byte[] next = await DescribeAsync(silo).ConfigureAwait(false);
+                if (!next.SequenceEqual(told))
+                {
+                    // The registration keeps the newest data, and writes it as soon as it can.
+                    told = next;
+                    await record.SetAsync(next, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                }
             }
         }
         finally
@@ -155,10 +171,13 @@ internal sealed partial class WorkHost : BackgroundService, IHostedLifecycleServ
         }
     }
 
-    private byte[] Describe() => new ProcessRecord(
+    private async Task<byte[]> DescribeAsync(OwnSilo? silo) => new ProcessRecord(
         ThisProcess.Name, !Gate.IsOpen, [.. _services.GetServices<AddedJob>().Select(static job => job.Name)],
         [.. Singletons.SelectMany(static host => host.Classes).Select(static one => one.Name)], [.. Leaders],
-        ClockProblem).ToBytes();
+        ClockProblem)
+    {
+        Silo = silo is null ? null : await silo.DescribeAsync().ConfigureAwait(false),
+    }.ToBytes();
 
     private void ReadStandby()
     {

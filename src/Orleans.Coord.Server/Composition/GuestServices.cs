@@ -46,6 +46,7 @@ internal static partial class GuestServices
             .AddSingleton(static all => SiloOf(all).View)
             .AddSingleton(static all => new ReferenceClock(SiloOf(all).ReadClockAsync))
             .AddSingleton<OwnTree>()
+            .AddSingleton(static all => OwnerFacts.Of(() => SiloOf(all).Owner))
             .AddHostedService(SiloOf);
 
         void SetDefaults(CoordClientOptions client, IServiceProvider all)

@@ -89,6 +89,9 @@ internal sealed class OwnerSilo : IOwnerSilo
     public string? Trouble => _filtered ?? _wrongImport ?? ((_serving?.QuietMs ?? _route.QuietMs) < HealthyMs ? null
         : _store?.Trouble ?? _waits ?? "No silo serves the log at the moment. One is about to take it over.");
 
+    /// <summary>Whether this silo reaches the owner through the database, because no socket gets through.</summary>
+    public bool IsOwnerFar => _route.Owner is { } owner && _detour?.LeadsTo(owner.Endpoint) == true;
+
     /// <summary>Whether the owner refuses writes, because its tree is full.</summary>
     public bool IsFull => _serving?.IsFull ?? _route.IsFull;
 

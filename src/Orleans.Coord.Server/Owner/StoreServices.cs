@@ -36,6 +36,7 @@ internal static class StoreServices
                 settings with { AdminPort = 0 }, services.GetRequiredService<SiloOrleans>().Memory, services,
                 loggersOf(services)))
             .AddSingleton<IOwnerSilo>(static services => services.GetRequiredService<OwnerSilo>())
+            .AddSingleton(static services => OwnerFacts.Of(services.GetService<OwnerSilo>))
             .AddSingleton(services =>
                 FindStore(services, name, settings, start, loggersOf(services).CreateLogger(OwnerLog.Category)));
 

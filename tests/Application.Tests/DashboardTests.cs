@@ -68,6 +68,26 @@ public sealed class DashboardTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task The_overview_runs_our_health_checks_under_any_name_and_no_others()
+    {
+        await ServeAsync(await StartAsync("service"), services: static all => all.AddHealthChecks()
+            .AddCoord("renamed").AddCoordOwner("misplaced")
+            .AddCheck("coord-of-the-shop", static () => throw new InvalidOperationException("It must not run.")));
+        JsonArray checks = (await AskAsync("health")).Body["checks"]!.AsArray();
+        Assert.Equal(["renamed", "misplaced"], checks.Select(static check => (string?)check!["name"]));
+        Assert.Equal("This check needs a silo with AddCoord.", (string?)checks[1]!["problem"]);
+    }
+
+    [Theory]
+    [InlineData("name=none&key=0&action=pause", "There is no singleton none/0 in /coord-singletons.")]
+    [InlineData("name=none&key=0&action=run", "The action must be pause or resume.")]
+    public async Task A_wrong_order_for_a_singleton_names_its_fault(string query, string error)
+    {
+        await ServeAsync(await StartAsync("service"));
+        Assert.Equal(error, (string?)(await AskAsync($"singleton?path=/coord-singletons&{query}", "")).Body["error"]);
+    }
+
+    [Fact]
     public async Task Without_a_policy_it_refuses_proxies_other_host_names_and_other_sites()
     {
         await ServeAsync(await StartAsync("service"));

@@ -16,17 +16,26 @@ internal sealed class ApplicationDashboard(string? clientKey, bool isReadOnly) :
     // How the names of the headers begin that proxies add. ASP.NET Core renames those it has applied to X-Original.
     private static readonly string[] _proxyHeaders = ["Forwarded", "X-Forwarded-", "X-Original-", "X-Real-IP", "Via"];
 
+    private readonly ApplicationHealth _health = new();
+
     public override bool IsApplication => true;
 
     public override bool IsReadOnly => isReadOnly;
 
     public override IEnumerable<(string Name, Func<HttpContext, Task<JsonObject>> Compose)> Reports =>
-        [("overview", ComposeOverviewAsync)];
+    [
+        ("overview", ComposeOverviewAsync),
+        ("health", context => _health.ComposeAsync(context.RequestServices, SourceOf(context), context.RequestAborted)),
+    ];
 
     public override TreeAccess TreeOf(HttpContext context) => new Tree(SourceOf(context), context.RequestAborted);
 
     public override string NameOf(HttpContext context) =>
-        context.User.Identity?.Name ?? $"the dashboard on {Environment.MachineName}";
+        context.User.Identity?.Name ?? $"the dashboard of {WorkHost.ProcessName}";
+
+    public override async Task<string?> WhyRefusedAsync(HttpContext context) => clientKey is not null ? null
+        : (await ApplicationHealth.CheckAsync(context.RequestServices, context.RequestAborted))
+            .FirstOrDefault(static one => one.IsOfOwner)?.Problem;
 
     public override async ValueTask<(int Status, string Reason)?> RefuseAsync(HttpContext context, bool isFile)
     {

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
+using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Diagnostics;
 
 namespace Microsoft.AspNetCore.Builder;
@@ -33,6 +34,12 @@ public static class CoordDashboardExtensions
             throw new InvalidOperationException(key is null
                 ? "The dashboard needs a client. Call AddCoordClient, or in a silo UseCoordCluster or AddCoord."
                 : $"The dashboard needs the client with the key '{key}'. Call AddKeyedCoordClient.");
+        }
+
+        if (key is null && services?.IsService(typeof(OwnSilo)) == true
+            && endpoints.ServiceProvider.GetService<WorkHost>() is { } work)
+        {
+            work.IsListed = true;
         }
 
         var dashboard = new DashboardEndpoints(new ApplicationDashboard(key, options.ReadOnly));

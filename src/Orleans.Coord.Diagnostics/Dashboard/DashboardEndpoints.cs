@@ -35,6 +35,7 @@ internal sealed class DashboardEndpoints(DashboardHost host)
             ("locks", context => Locks(context).ComposeAsync(FilterOf(context))),
             ("jobs", context => Jobs(context).ComposeAsync(FilterOf(context))),
             ("singletons", context => Singletons(context).ComposeAsync(FilterOf(context))),
+            ("processes", context => Processes(context).ComposeAsync()),
             ("troubles", FindTroublesAsync), .. host.Reports,
         ];
         foreach ((string name, Func<HttpContext, Task<JsonObject>> read) in reads)
@@ -46,6 +47,7 @@ internal sealed class DashboardEndpoints(DashboardHost host)
 
         api.MapPost("znode", Change(ChangeZnodeAsync));
         api.MapPost("job", Change(OrderAsync));
+        api.MapPost("singleton", Change(OrderSingletonAsync));
         return api;
     }
 
@@ -162,7 +164,7 @@ internal sealed class DashboardEndpoints(DashboardHost host)
     {
         IEnumerable<Trouble>[] found = await Task.WhenAll(
             Locks(context).FindTroublesAsync(), Jobs(context).FindTroublesAsync(),
-            Singletons(context).FindTroublesAsync());
+            Singletons(context).FindTroublesAsync(), Processes(context).FindTroublesAsync());
         return new JsonObject
         {
             ["troubles"] = new JsonArray([.. found.SelectMany(static some => some).Select(static one => one.ToJson())]),
@@ -177,6 +179,27 @@ internal sealed class DashboardEndpoints(DashboardHost host)
     private SingletonList Singletons(HttpContext context) =>
         new(_surveys, () => host.TreeOf(context), host.IsApplication);
 
+    private ProcessList Processes(HttpContext context) => new(_surveys, () => host.TreeOf(context), host.IsApplication);
+
+    private async Task<JsonObject> OrderSingletonAsync(HttpContext context)
+    {
+        IQueryCollection query = context.Request.Query;
+        if (query["action"].ToString() is not (("pause" or "resume") and var action))
+        {
+            return Failure(context, StatusCodes.Status400BadRequest, "The action must be pause or resume.");
+        }
+
+        (string place, string name, string key) = (PathOf(context), $"{query["name"]}", $"{query["key"]}");
+        return await WriteAsync(context, place, async () =>
+        {
+            var board = new SingletonBoard(host.TreeOf(context));
+            SingletonKind kind = await board.FindAsync(place, name, key)
+                ?? throw new FormatException($"There is no singleton {name}/{key} in {place}.");
+            (bool isDone, string text) = await board.OrderAsync(kind, key, action == "pause", host.NameOf(context));
+            return new JsonObject { ["done"] = isDone, ["text"] = text, ["error"] = null };
+        });
+    }
+
     private async Task<JsonObject> OrderAsync(HttpContext context)
     {
         if (!Enum.TryParse(context.Request.Query["action"], true, out JobAction action) || !Enum.IsDefined(action))
@@ -186,7 +209,7 @@ internal sealed class DashboardEndpoints(DashboardHost host)
         }
 
         string path = PathOf(context);
-        return await WriteAsync(path, async () =>
+        return await WriteAsync(context, path, async () =>
         {
             (bool isDone, string text) = await new JobBoard(host.TreeOf(context))
                 .OrderAsync(path, action, host.NameOf(context), context.Request.Query["seen"]);
@@ -213,7 +236,7 @@ internal sealed class DashboardEndpoints(DashboardHost host)
             return Failure(context, StatusCodes.Status400BadRequest, "The request cannot be read");
         }
 
-        return await WriteAsync(path, async () =>
+        return await WriteAsync(context, path, async () =>
         {
             try
             {
@@ -227,7 +250,7 @@ internal sealed class DashboardEndpoints(DashboardHost host)
         });
     }
 
-    private async Task<JsonObject> WriteAsync(string path, Func<Task<JsonObject>> write)
+    private async Task<JsonObject> WriteAsync(HttpContext context, string path, Func<Task<JsonObject>> write)
     {
         try
         {
@@ -238,7 +261,7 @@ internal sealed class DashboardEndpoints(DashboardHost host)
             bool isUnknown = e is CoordTimeoutException or SessionLostException;
             CoordErrorCode code = isUnknown ? CoordErrorCode.ConnectionLoss : e.Code;
             return DashboardJson.Changed(
-                path, code, code == CoordErrorCode.SystemError ? await host.WhyRefusedAsync() : null);
+                path, code, code == CoordErrorCode.SystemError ? await host.WhyRefusedAsync(context) : null);
         }
     }
 }

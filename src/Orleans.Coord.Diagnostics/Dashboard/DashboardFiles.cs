@@ -44,7 +44,11 @@ internal static class DashboardFiles
 
         if (name == "host.js")
         {
-            var about = new JsonObject { ["isApplication"] = host.IsApplication, ["isReadOnly"] = host.IsReadOnly };
+            var about = new JsonObject
+            {
+                ["isApplication"] = host.IsApplication, ["isReadOnly"] = host.IsReadOnly,
+                ["loginHelp"] = host.LoginHelp,
+            };
             await WriteAsync(context, $"export const host = {about.ToJsonString()};\n", "text/javascript");
             return;
         }

@@ -18,6 +18,10 @@ internal abstract class DashboardHost
     /// <summary>Whether all changes are refused.</summary>
     public virtual bool IsReadOnly => false;
 
+    /// <summary>Where the reader gets the token.</summary>
+    public virtual string LoginHelp =>
+        "The token is in the file admin-token in the silo’s data directory. Coord:AdminTokenFile can name another.";
+
     /// <summary>The most JSON that a change of a znode may have.</summary>
     public virtual long MaxChangeBytes => 2L * CoordLimits.DefaultMaxFrameBytes;
 
@@ -63,7 +67,7 @@ internal abstract class DashboardHost
     }
 
     /// <summary>The problem that explains a write which was refused without a reason; null if none does.</summary>
-    public virtual Task<string?> WhyRefusedAsync() => Task.FromResult<string?>(null);
+    public virtual Task<string?> WhyRefusedAsync(HttpContext context) => Task.FromResult<string?>(null);
 
     /// <summary>The text of an exception that means that no server answers; null for any other exception.</summary>
     public virtual string? DescribeOutage(Exception error) => (error as CoordException)?.Code

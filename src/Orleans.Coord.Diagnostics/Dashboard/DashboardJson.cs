@@ -113,6 +113,9 @@ internal static class DashboardJson
         CoordErrorCode.NotReadOnly => "There is no quorum now, so nothing can be changed.",
         CoordErrorCode.ConnectionLoss =>
             "The connection was lost before the answer came. Check whether the change happened before you try again.",
+        CoordErrorCode.SystemError =>
+            "The servers refuse writes other than deletes. Most likely the tree is full (Coord:MaxTreeBytes), or their "
+            + "disks are. `coord status` says which.",
         _ => $"The server refuses it: {code}.",
     };
 

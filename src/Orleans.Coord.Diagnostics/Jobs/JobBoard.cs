@@ -15,9 +15,13 @@ internal sealed record JobReport(string Path, CoordJobStatus? Job, string? Error
 }
 
 /// <summary>A job by key.</summary>
-/// <param name="Hosts">How many processes have it.</param>
+/// <param name="HostIds">The processes that have it.</param>
 /// <param name="Line">How its running keys get on.</param>
-internal sealed record JobKeys(int Hosts, JobLine Line);
+internal sealed record JobKeys(IReadOnlyList<string> HostIds, JobLine Line)
+{
+    /// <summary>How many processes have it.</summary>
+    public int Hosts => HostIds.Count;
+}
 
 /// <summary>Reads and steers jobs for <c>coord jobs</c> and the dashboard.</summary>
 internal sealed class JobBoard(TreeAccess tree)
@@ -161,14 +165,17 @@ internal sealed class JobBoard(TreeAccess tree)
             return null;
         }
 
-        List<ZnodeData> hosts =
-            await ReadChildrenAsync(Znodes.Join(Znodes.Parent(jobPath), JobState.Hosts), tree.TryGetAsync);
         var keys = new JobKeys(
-            hosts.Count(host => WorkPlanner.NamesOf(new("", host.Data, 0)).Contains(Znodes.Name(jobPath))), LineOf([]));
+            await ReadChildrenAsync(Znodes.Join(Znodes.Parent(jobPath), JobState.Hosts), IdIfHostAsync), LineOf([]));
         List<JobReport> running = await ReadChildrenAsync(
             Znodes.Join(jobPath, JobState.Runs),
             run => ReadAsync($"{jobPath}/{JobState.Keys}/{Znodes.Name(run)}", keys));
         return keys with { Line = LineOf(running) };
+
+        async Task<string?> IdIfHostAsync(string path) => await tree.TryGetAsync(path) is { } host
+            && WorkPlanner.NamesOf(new("", host.Data, 0)).Contains(Znodes.Name(jobPath))
+                ? Znodes.Name(path)
+                : null;
     }
 
     private async Task<List<T>> ReadChildrenAsync<T>(string parent, Func<string, Task<T?>> read)

@@ -4,7 +4,7 @@ using Orleans.Coord.Client.Hosting;
 
 namespace Orleans.Coord.Diagnostics;
 
-/// <summary>A process that has jobs, singletons or leader services.</summary>
+/// <summary>A process that has jobs, singletons, leader services, or a silo and the dashboard.</summary>
 /// <param name="Id">Its name among the hosts of jobs and of plain singletons.</param>
 /// <param name="Session">The session that has its record, and its locks.</param>
 /// <param name="Record">What it tells about itself.</param>

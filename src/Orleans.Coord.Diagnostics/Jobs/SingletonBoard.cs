@@ -66,6 +66,13 @@ internal sealed class SingletonBoard(TreeAccess tree)
         }
     }
 
+    /// <summary>The class with a name below a <see cref="SingletonPaths.Root"/>; null unless it has that key.</summary>
+    public async Task<SingletonKind?> FindAsync(string place, string name, string key) =>
+        (await _reader.ListAsync(new(place))).Find(kind => kind.Name == name) is { } found
+        && (await KeysOfAsync(found)).Contains(key)
+            ? found
+            : null;
+
     /// <inheritdoc cref="SingletonReader.KeysOfAsync"/>
     public Task<string[]> KeysOfAsync(SingletonKind kind) => _reader.KeysOfAsync(kind);
 

@@ -48,6 +48,10 @@ internal sealed partial class LockFinder(TreeAccess tree)
     [GeneratedRegex(" on [^ ]+, pid [0-9]+$")]
     private static partial Regex OurIdentifier();
 
+    // A job's lock also has its host's id, which is no part of the process's name.
+    [GeneratedRegex("(?<=, pid [0-9]+) [0-9a-f]{10}$")]
+    private static partial Regex HostId();
+
     private static async Task<List<TResult>> EachAsync<T, TResult>(IEnumerable<T> items, Func<T, Task<TResult?>> read)
         where TResult : class
     {
@@ -68,6 +72,7 @@ internal sealed partial class LockFinder(TreeAccess tree)
         }
 
         string text = stat.DataLength is > 0 and <= MaxWhoBytes ? await TextAsync(path) : "";
+        text = HostId().Replace(text, "");
         string who = text.Length == 0 || text.Any(static c => char.IsControl(c) || c == '\uFFFD') ? Znodes.Name(path)
             : text.Length <= WhoCharacters ? text
             : text[..WhoCharacters] + "…";

@@ -39,7 +39,9 @@ internal static class DashboardOverview
             ["members"] = new JsonArray([.. (server?.Members ?? [])
                 .Select(one => (JsonNode)Member(one, server!, reading.Values))]),
             ["warnings"] = new JsonArray([.. reading.Report.Problems.Select(static one => (JsonNode)one.Text)]),
-            ["failing"] = reading.Report.Problems.Any(static one => one.Severity == Severity.Bad),
+            // A degraded namespace still serves, and the map does not show it in red either.
+            ["failing"] = reading.Report.Problems.Any(
+                static one => one.Severity == Severity.Bad && one.Check != "namespace_degraded"),
             ["figures"] = values,
         };
     }

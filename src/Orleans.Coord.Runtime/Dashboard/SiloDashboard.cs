@@ -69,7 +69,7 @@ internal sealed class SiloDashboard(ReportSource source, AdminAnswers answers, I
     public override async Task<string?> WhyOldAsync(HttpContext context) => (await SiloReading.TakeAsync(source))
         .Report.Problems.FirstOrDefault(static one => one.Check is "serving" or "database")?.Text;
 
-    public override async Task<string?> WhyRefusedAsync() =>
+    public override async Task<string?> WhyRefusedAsync(HttpContext context) =>
         Health.WhyRefused((await SiloReading.TakeAsync(source)).Report.Problems);
 
     public async Task RecordAsync(CancellationToken cancellationToken)

@@ -113,7 +113,7 @@ def browse(page, name):
     page.wait_for(f"{current} === 'job-11993'", "the znode among its siblings")
     assert page.run(names("siblings")) == [f"job-1199{i}" for i in range(10)], "the filter stays"
     click(page, "job-11994")
-    page.wait_for(f"{current} === 'job-11994' && location.hash.endsWith('11994')", "its sibling")
+    page.wait_for(f"{current} === 'job-11994' && location.hash.endsWith('11994&siblings=B-1199')", "its sibling")
     fits(page)
     picture(page, f"{name}-siblings")
 
@@ -171,6 +171,8 @@ def test_editor(group, axe):
         click(page, "Overwrite it")
         page.wait_for("document.body.innerText.includes('Saved')", "the saved znode")
         assert zkwire.read_data(group.second.must(zkwire.get("/app/made")))[0] == b"\0\xff\x7f"
+        # Delete spares a version that the page has not shown yet.
+        sees(page, "000000  00 ff 7f")
         click(page, "Delete this znode")
         page.wait_for("document.activeElement?.innerText === 'Keep it'", "the question")
         picture(page, "desktop-delete")
@@ -281,7 +283,8 @@ def test_edges(group, _):
         write(page, "#children input", "nothing is called so")
         sees(page, "0 of 12,000 match")
         page.run("document.getElementById('skip').click()")
-        assert page.run("location.hash + ' ' + document.activeElement.id") == "#tree=%2Fjobs main"
+        assert page.run("location.hash") == "#tree=%2Fjobs&children=nothing%20is%20called%20so"
+        assert page.run("document.activeElement.id") == "main"
 
         show(page, "#tree=%2Fzookeeper-tools", "xééé")
         press(page, "Edit the Access control list")

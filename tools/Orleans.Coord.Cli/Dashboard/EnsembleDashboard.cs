@@ -17,8 +17,13 @@ namespace Orleans.Coord.Cli;
 /// <param name="cluster">A session of the default tree, which has the catalog of namespaces.</param>
 internal sealed class EnsembleDashboard(CommandContext command, AdminLink? admin, Link cluster) : DashboardHost
 {
+    private volatile JsonNode? _lastElections;
+
     /// <summary>What a browser must show.</summary>
     public string Token { get; } = RandomNumberGenerator.GetHexString(64, lowercase: true);
+
+    public override string LoginHelp =>
+        "Open the whole address that coord dashboard has printed. Each start prints a new one, which has the token.";
 
     public override IEnumerable<(string Name, Func<HttpContext, Task<JsonObject>> Compose)> Reports =>
     [
@@ -60,7 +65,7 @@ internal sealed class EnsembleDashboard(CommandContext command, AdminLink? admin
         return new(isFile || isKnown ? null : (StatusCodes.Status401Unauthorized, "The token is wrong."));
     }
 
-    public override async Task<string?> WhyRefusedAsync() => Health.WhyRefused(
+    public override async Task<string?> WhyRefusedAsync(HttpContext context) => Health.WhyRefused(
         (await StatusReader.ReadAsync(command.Link.Settings, command.Cancellation))
             .SelectMany(static server => server.Problems));
 
@@ -72,12 +77,28 @@ internal sealed class EnsembleDashboard(CommandContext command, AdminLink? admin
     {
         if (admin is null)
         {
-            return EnsembleOverview.Elections(await StatusReader.ReadAsync(command.Link.Settings, cancellation));
+            return Remember(
+                EnsembleOverview.Elections(await StatusReader.ReadAsync(command.Link.Settings, cancellation)));
         }
 
         using HttpResponseMessage answer = await admin.SendAsync(
             HttpMethod.Get, "/commands/elections", null, cancellation);
         return JsonNode.Parse(await answer.Content.ReadAsStringAsync(cancellation))!.AsObject();
+    }
+
+    // Only a leader tells of its election.
+    private JsonObject Remember(JsonObject answer)
+    {
+        if (answer["elections"] is JsonArray { Count: > 0 } elections)
+        {
+            _lastElections = elections.DeepClone();
+        }
+        else if (_lastElections is { } last)
+        {
+            (answer["elections"], answer["leaderless"]) = (last.DeepClone(), true);
+        }
+
+        return answer;
     }
 
     private async Task<JsonObject> GridAsync(CancellationToken cancellation)

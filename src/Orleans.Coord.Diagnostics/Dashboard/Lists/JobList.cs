@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using Orleans.Coord.Client.Hosting;
+using Orleans.Coord.Recipes;
 
 namespace Orleans.Coord.Diagnostics;
 
@@ -9,6 +10,8 @@ internal sealed class JobList(Surveys surveys, Func<TreeAccess> open, bool isApp
 {
     protected override async Task FindAsync(TreeAccess tree, string root, Found found)
     {
+        Dictionary<string, string> processes =
+            (await ProcessList.ReadAsync(tree, root)).ToDictionary(static one => one.Id, static one => one.Record.Name);
         foreach (JobReport report in await new JobBoard(tree).ListAsync(root + JobState.Parent))
         {
             // Its state, and its hosts.
@@ -16,12 +19,22 @@ internal sealed class JobList(Surveys surveys, Func<TreeAccess> open, bool isApp
             string name = $"{root}/{Znodes.Name(report.Path)}"[1..];
             int hosts = report.Keys?.Hosts ?? report.Job?.Hosts ?? 0;
             var of = new WorkClass(report.Path, name, hosts, IsKeyed: report.Keys is not null);
-            IReadOnlyList<string> keys = of.IsKeyed ? await tree.NamesAsync(Znodes.Join(of.Path, JobState.Keys)) : [];
-            await foreach (JobReport one in ReadAsync(tree, report, keys.Select(WorkKeys.KeyOf).OfType<string>()))
+            IReadOnlyList<string> names = of.IsKeyed ? await tree.NamesAsync(Znodes.Join(of.Path, JobState.Keys)) : [];
+            string[] keys = [.. names.Select(WorkKeys.KeyOf).OfType<string>()];
+
+            // A key has no lock between its runs. So this computes whose it is, as the hosts do.
+            Dictionary<string, string[]> plan = Assignment.Of(keys, report.Keys?.HostIds ?? []);
+            await foreach (JobReport one in ReadAsync(tree, report, keys))
             {
                 if (one.Job is { } job)
                 {
-                    found.Items.Add(new(of, job.Key, job.State.Last?.Runner, ProblemOf(of, job), job.IsPaused));
+                    string? host = job.Key is null ? job.State.Last?.Runner
+                        : plan.GetValueOrDefault(job.Key) is [var id, ..] ? processes.GetValueOrDefault(id, id)
+                        : null;
+                    found.Items.Add(new(of, job.Key, host, ProblemOf(of, job), job.IsPaused)
+                    {
+                        HasFailed = job.HasFailed, Error = job.State.Last?.Error,
+                    });
                 }
                 else
                 {
@@ -92,6 +105,7 @@ internal sealed class JobList(Surveys surveys, Func<TreeAccess> open, bool isApp
     {
         JsonObject card = JobBoard.ToJson(path, job);
         (card["label"], card["problem"]) = (item.Label, ProblemOf(item.Class, job));
+        card["host"] = job.Key is null ? null : item.Host;
         // A key has a lock only during a run.
         card["lock"] = job.Key is null ? Znodes.Join(path, JobState.Runners)
             : job.State.Last is { IsUnderWay: true } ? $"{item.Class.Path}/{JobState.Runs}/{Znodes.Name(path)}"

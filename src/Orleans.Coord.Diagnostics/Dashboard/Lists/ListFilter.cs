@@ -38,6 +38,9 @@ internal sealed record Trouble(string Text, string View, string Filter)
     /// <summary>The beginning of a time that ends the text, in milliseconds since 1970; null for none.</summary>
     public long? SinceMs { get; init; }
 
+    /// <summary>The sentence in the text that a health check may say too.</summary>
+    public string Cause { get; init; } = Text;
+
     /// <summary>Whether it only says what could not be checked.</summary>
     public bool IsNote { get; init; }
 
@@ -45,5 +48,6 @@ internal sealed record Trouble(string Text, string View, string Filter)
     public JsonNode ToJson() => new JsonObject
     {
         ["text"] = Text, ["view"] = View, ["filter"] = Filter, ["since"] = SinceMs, ["note"] = IsNote,
+        ["cause"] = Cause,
     };
 }

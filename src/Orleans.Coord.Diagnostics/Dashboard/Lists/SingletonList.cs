@@ -3,7 +3,7 @@ using Orleans.Coord.Client.Hosting;
 
 namespace Orleans.Coord.Diagnostics;
 
-/// <summary>The view of the singletons.</summary>
+/// <summary>The view of the singletons and the leader services.</summary>
 internal sealed class SingletonList(Surveys surveys, Func<TreeAccess> open, bool isApplication)
     : WorkList("singletons", surveys, open, isApplication)
 {
@@ -20,8 +20,20 @@ internal sealed class SingletonList(Surveys surveys, Func<TreeAccess> open, bool
                 bool isFixed = kind.FixedKeys.ContainsKey(SingletonBoard.KeyOf(one));
                 WorkClass of = isFixed ? keyed with { Hosts = one.Hosts, IsKeyed = false } : keyed;
                 string? key = kind.Paths.IsPlain ? one.Key : SingletonBoard.KeyOf(one);
-                found.Items.Add(new(of, key, one.Runner, one.Problem, one.IsPaused));
+                found.Items.Add(new(of, key, one.Runner, one.Problem, one.IsPaused)
+                {
+                    HasFailed = one.IsFailing, Error = one.LastError,
+                });
             }
+        }
+
+        foreach (LeaderService leader in await LeaderService.ListAsync(tree, root))
+        {
+            var of = new WorkClass(root + leader.Path, leader.Name, leader.Hosts, IsKeyed: false) { LeaderRoot = root };
+            found.Items.Add(new(of, null, leader.Host, leader.Problem)
+            {
+                HasFailed = leader.IsFailing, Error = leader.Error?.Text,
+            });
         }
     }
 
@@ -31,6 +43,17 @@ internal sealed class SingletonList(Surveys surveys, Func<TreeAccess> open, bool
         foreach (IGrouping<WorkClass, WorkItem> shown in items.GroupBy(static item => item.Class))
         {
             WorkClass of = shown.Key;
+            if (of.LeaderRoot is { } root)
+            {
+                if ((await LeaderService.ListAsync(tree, root))
+                    .Find(one => one.Name == of.Name && root + one.Path == of.Path) is { } leader)
+                {
+                    cards[shown.First()] = leader.ToJson(of.Path);
+                }
+
+                continue;
+            }
+
             var kind = new SingletonKind(new(of.Path), of.Name, of.IsKeyed, of.Hosts, new Dictionary<string, int>());
             string[] keys = [.. shown.Select(static item => item.Key ?? SingletonPaths.OnlyKey)];
             List<CoordSingletonStatus> statuses = await new SingletonBoard(tree).ReadAsync(kind, keys);
@@ -38,9 +61,13 @@ internal sealed class SingletonList(Surveys surveys, Func<TreeAccess> open, bool
             {
                 cards[item] = SingletonBoard.ToJson(kind, one);
                 cards[item]["label"] = item.Label;
+                cards[item]["order"] = new JsonObject
+                {
+                    ["path"] = of.Path, ["name"] = of.Name, ["key"] = item.Key ?? SingletonPaths.OnlyKey,
+                };
             }
         }
 
-        return items.Select(item => cards[item]);
+        return items.Select(item => cards.GetValueOrDefault(item)).OfType<JsonNode>();
     }
 }

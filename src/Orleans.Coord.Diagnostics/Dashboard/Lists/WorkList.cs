@@ -5,12 +5,18 @@ namespace Orleans.Coord.Diagnostics;
 /// <summary>A job or a singleton, or one key of it.</summary>
 /// <param name="Class">Its class.</param>
 /// <param name="Key">Its key; null if it has none.</param>
-/// <param name="Host">Where it works, or has last run; null for nowhere.</param>
+/// <param name="Host">The process that has it; null for none.</param>
 /// <param name="Problem">What is wrong with it, in a sentence; null for nothing.</param>
 /// <param name="IsPaused">Whether somebody has paused it.</param>
 internal sealed record WorkItem(
     WorkClass Class, string? Key, string? Host = null, string? Problem = null, bool IsPaused = false)
 {
+    /// <summary>Whether it has failed, and has not recovered since.</summary>
+    public bool HasFailed { get; init; }
+
+    /// <summary>The error that its card shows; null for none.</summary>
+    public string? Error { get; init; }
+
     /// <summary>What the page calls it, and what finds it in the filter.</summary>
     public string Label => Key is null ? Class.Name : $"{Class.Name}/{Key}";
 }
@@ -20,7 +26,11 @@ internal sealed record WorkItem(
 /// <param name="Name">Its name.</param>
 /// <param name="Hosts">How many processes have it.</param>
 /// <param name="IsKeyed">Whether its keys are added at run time.</param>
-internal sealed record WorkClass(string Path, string Name, int Hosts, bool IsKeyed);
+internal sealed record WorkClass(string Path, string Name, int Hosts, bool IsKeyed)
+{
+    /// <summary>For a leader service, whose path is its election's, the root of its application.</summary>
+    public string? LeaderRoot { get; init; }
+}
 
 /// <summary>
 /// The view of jobs or of singletons, and what the overview says about them. A survey reads all keys, and may be some
@@ -39,10 +49,10 @@ internal abstract class WorkList(string view, Surveys surveys, Func<TreeAccess> 
     {
         Survey<Found> survey = await SurveyAsync();
         (List<WorkItem> all, List<string> unread) = survey.Found;
+        var wanted = new WorkFilter(filter);
         WorkItem[] found =
         [
-            .. all.Where(one => filter.Matches(one.Label) || filter.Matches(one.Host)).OrderBy(one =>
-                (one.Key != filter.Text && one.Label != filter.Text, one.Problem is null, one.Class.IsKeyed)),
+            .. all.Where(wanted.Matches).OrderBy(one => (!wanted.Names(one), one.Problem is null, one.Class.IsKeyed)),
         ];
         JsonObject answer = ListFilter.Answer(
             view, await DescribeAsync(open(), [.. found.Take(ListFilter.MaxShown)]), found.Length, all.Count,
@@ -62,10 +72,7 @@ internal abstract class WorkList(string view, Surveys surveys, Func<TreeAccess> 
             .. from item in items
                where item.Problem is not null
                group item by item.Class into keys
-               let first = keys.First()
-               select keys.Count() is > 1 and var count
-                   ? new($"{count} keys of {keys.Key.Name} are in trouble. {first.Problem}", view, keys.Key.Name + "/")
-                   : new Trouble(first.Problem!, view, first.Label),
+               select TroubleOf(keys),
             // An application must be able to read its own work. An administrator may have logged in without a user.
             .. unread.Take(1).Select(text => new Trouble(text, view, "") { IsNote = !isApplication }),
         ];
@@ -79,10 +86,13 @@ internal abstract class WorkList(string view, Surveys surveys, Func<TreeAccess> 
     /// <summary>Reads the cards of a few.</summary>
     protected abstract Task<IEnumerable<JsonNode>> DescribeAsync(TreeAccess tree, WorkItem[] items);
 
+    private static string TroubledKeys(WorkClass of) => $"{WorkFilter.Of(of.Name)} is:troubled";
+
     private static JsonNode Summary(IGrouping<WorkClass, WorkItem> keys) => new JsonObject
     {
         ["path"] = keys.Key.Path,
         ["name"] = keys.Key.Name,
+        ["filter"] = WorkFilter.Of(keys.Key.Name),
         ["hosts"] = keys.Key.Hosts,
         ["keys"] = keys.Count(),
         ["troubled"] = keys.Count(static one => one.Problem is not null),
@@ -90,12 +100,22 @@ internal abstract class WorkList(string view, Surveys surveys, Func<TreeAccess> 
         ["spread"] = new JsonArray([.. keys.Select(static one => one.Host).OfType<string>()
             .GroupBy(static host => host).OrderByDescending(static host => host.Count()).Take(ListFilter.MaxShown)
             .OrderBy(static host => host.Key, StringComparer.Ordinal)
-            .Select(static host => new JsonObject { ["host"] = host.Key, ["keys"] = host.Count() })]),
+            .Select(static host => new JsonObject
+            {
+                ["host"] = host.Key, ["keys"] = host.Count(), ["filter"] = WorkFilter.On(host.Key),
+            })]),
     };
+
+    private Trouble TroubleOf(IGrouping<WorkClass, WorkItem> keys)
+    {
+        (int count, string cause) = (keys.Count(), keys.First().Problem!);
+        string text = count > 1 ? $"{count} keys of {keys.Key.Name} are in trouble. {cause}" : cause;
+        return new(text, view, keys.Key.IsKeyed ? TroubledKeys(keys.Key) : keys.First().Label) { Cause = cause };
+    }
 
     private async Task<Survey<Found>> SurveyAsync()
     {
-        string[] roots = isApplication ? [""] : (await surveys.TakeAsync(open(), "roots", FindRootsAsync)).Found;
+        string[] roots = await ApplicationRoots.FindAsync(surveys, open, isApplication);
         return await surveys.TakeAsync(open(), view, async tree =>
         {
             Found found = new([], []);
@@ -114,13 +134,6 @@ internal abstract class WorkList(string view, Surveys surveys, Func<TreeAccess> 
             return found;
         });
     }
-
-    // The hosts' ephemeral znodes give away the applications that have a root of their own.
-    private static async Task<string[]> FindRootsAsync(TreeAccess tree) =>
-    [
-        .. (await tree.FindEphemeralsAsync("/")).Paths.Select(ClusterZnodes.RootOf).OfType<string>().Append("")
-            .Distinct().Order(StringComparer.Ordinal),
-    ];
 
     /// <summary>What a survey has found, and sentences about what it could not read.</summary>
     protected sealed record Found(List<WorkItem> Items, List<string> Unread);

@@ -42,13 +42,16 @@ function row(entry, remove) {
 export function aclEditor(answer, isCurrent, close) {
   const rows = [];
   const list = el('div', { class: 'plain entries' });
+  const changed = () => list.dispatchEvent(new Event('input', { bubbles: true }));
   const add = (entry) => {
     const one = row(entry, () => {
       rows.splice(rows.indexOf(one), 1);
       one.element.remove();
+      changed();
     });
     rows.push(one);
     list.append(one.element);
+    changed();
     return one;
   };
   answer.acl.forEach(add);

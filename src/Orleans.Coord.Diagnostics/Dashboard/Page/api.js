@@ -32,14 +32,35 @@ function headers() {
     ...(user ? { 'Coord-Identity': `digest ${btoa(utf8(user))}` } : {}) };
 }
 
+// A browser has six connections to a server for all its tabs. So a hidden tab gives up the reads that wait, and asks
+// again when it is shown. A change goes on.
+let shown = new AbortController();
+document.addEventListener('visibilitychange', () => {
+  if (document.hidden) shown.abort();
+  else shown = new AbortController();
+});
+
+async function exchange(url, options) {
+  const signals = [AbortSignal.timeout(PATIENCE_MS), ...options.method ? [] : [shown.signal]];
+  try {
+    const response = await fetch(url, { ...options, headers: headers(), cache: 'no-store', redirect: 'manual',
+      signal: AbortSignal.any(signals) });
+    return [response, await response.text()];
+  } catch (error) {
+    if (!signals[1]?.aborted) throw error;
+  }
+  if (document.hidden) {
+    await new Promise((resolve) => document.addEventListener('visibilitychange', resolve, { once: true }));
+  }
+  return exchange(url, options);
+}
+
 async function ask(url, options) {
   if (!host.isApplication && !login.token) throw new Error('You are not logged in.');
   let response;
   let text;
   try {
-    response = await fetch(url, { ...options, headers: headers(), cache: 'no-store', redirect: 'manual',
-      signal: AbortSignal.timeout(PATIENCE_MS) });
-    text = await response.text();
+    [response, text] = await exchange(url, options);
   } catch {
     const doubt = options.method ? ' Check whether the change happened before you try again.' : '';
     throw new Error(`The server does not answer. It or the network may be down.${doubt}`);
@@ -81,6 +102,10 @@ export const change = (path, wish) => ask(`api/znode?${new URLSearchParams({ pat
 
 /** Gives an order to a job as the page has read it. Returns whether that has changed anything, and a sentence. */
 export const order = ({ path, seen }, action) => ask(`api/job?${new URLSearchParams({ path, action, seen })}`,
+  { method: 'POST' });
+
+/** Pauses or resumes a singleton, which its card's field `order` names. Returns the same. */
+export const orderSingleton = (which, action) => ask(`api/singleton?${new URLSearchParams({ ...which, action })}`,
   { method: 'POST' });
 
 /** Ends a session. Returns an error message, or null. */

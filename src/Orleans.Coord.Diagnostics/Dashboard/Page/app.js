@@ -1,5 +1,6 @@
 // Login, views and polling: every two seconds, and not while the page is hidden.
 import { el, problem, setClock } from './dom.js';
+import { viewInAddress } from './address.js';
 import { get, grid, linkTo, login } from './api.js';
 import { host } from './host.js';
 import { ask } from './dialog.js';
@@ -19,6 +20,7 @@ const PERIOD_MS = 2000;
 // A frozen server neither answers nor refuses. A view may wait for one frozen member while the others answer.
 const PULSE_LATE_MS = 3000;
 const VIEW_LATE_MS = 15000;
+const MAP_PERIOD_MS = 10000;
 const views = host.isApplication ? { overview: application, locks, jobs, singletons, tree }
   : { overview, locks, jobs, singletons, sessions, tree, elections, namespaces };
 const main = document.getElementById('main');
@@ -27,13 +29,15 @@ const tabs = document.getElementById('tabs');
 const logout = document.getElementById('logout');
 const lost = document.getElementById('lost');
 const isIn = () => host.isApplication || login.token;
+const isUnsaved = () => current !== null && main.querySelector('form[data-unsaved]') !== null;
 let current = null;
 let pulse = null;
+let mapAskedAt = -Infinity;
 // Why the page has stopped asking. With OpenID Connect, each request without a login would leave cookies behind.
 let loggedOut = null;
 
 function place() {
-  const [[name, filter = ''] = []] = new URLSearchParams(location.hash.slice(1).replaceAll('+', '%2B'));
+  const [name, filter] = viewInAddress();
   return { name: Object.hasOwn(views, name) ? name : 'overview', filter };
 }
 
@@ -76,6 +80,7 @@ class Poll {
 async function readPulse() {
   const answer = await get('pulse');
   // Ages that a view has shown before the first pulse are corrected at once.
+  if (performance.now() - mapAskedAt > MAP_PERIOD_MS) offerMap();
   if (answer.now && setClock(answer.now)) current?.poll.now();
   return answer.error ?? null;
 }
@@ -104,7 +109,7 @@ function close() {
 
 // Does something that would lose an unsaved edit, if the reader agrees.
 function unlessUnsaved(act) {
-  if (!current?.isUnsaved?.()) act();
+  if (!isUnsaved()) act();
   else ask('Discard your changes?', 'You have not saved them.', 'Discard them', 'Keep editing', act);
 }
 
@@ -130,9 +135,7 @@ function showLogin(why) {
   el('h2', { text: 'Log in' }),
   why ? problem(why) : null,
   el('label', { for: 'token', text: 'Admin token, or super:password' }), token,
-  el('p', { id: 'token-help', class: 'hint',
-    text: 'The token is in the file admin-token in the silo’s data directory. Coord:AdminTokenFile can name '
-      + 'another file.' }),
+  el('p', { id: 'token-help', class: 'hint', text: host.loginHelp }),
   el('label', { for: 'identity', text: 'User for znodes, as user:password (optional)' }), identity,
   el('p', { id: 'identity-help', class: 'hint',
     text: 'Access control lists apply to you as to any client. Without a user you have '
@@ -150,6 +153,8 @@ function markTab() {
 
 // Only a cluster with namespaces gets their tab. The view itself reports it if the silo does not answer.
 async function offerMap() {
+  if (host.isApplication || document.getElementById('map')) return;
+  mapAskedAt = performance.now();
   const answer = await grid().catch(() => ({}));
   if (answer.namespace && !document.getElementById('inside')) {
     // Whoever edits a znode must see in which tree.
@@ -167,7 +172,7 @@ function open() {
   const { name, filter } = place();
   close();
   markTab();
-  if (!host.isApplication && !document.getElementById('map')) offerMap();
+  offerMap();
   const title = name === 'tree' && filter.length > 1 ? filter : `${name[0].toUpperCase()}${name.slice(1)}`;
   document.title = `${title} – Orleans.Coord`;
   main.setAttribute('aria-label', title);
@@ -205,9 +210,15 @@ logout.addEventListener('click', () => unlessUnsaved(() => showLogin('')));
 addEventListener('loggedout', ({ detail }) => {
   if (current === null) return;
   loggedOut = detail;
-  if (host.isApplication || current.isUnsaved?.()) warn();
+  if (host.isApplication || isUnsaved()) warn();
   else showLogin(detail);
 });
+addEventListener('addresskept', () => {
+  if (current) current.hash = location.hash;
+});
+// The header stays on top, and its height varies. What gets the focus or is scrolled to must stop below it.
+new ResizeObserver(([{ target }]) => document.documentElement.style.setProperty('--header', `${target.offsetHeight}px`))
+  .observe(document.querySelector('header'));
 addEventListener('outdated', () => current?.poll.now());
 document.getElementById('skip').addEventListener('click', (event) => {
   // The address's fragment names the view.
@@ -216,7 +227,7 @@ document.getElementById('skip').addEventListener('click', (event) => {
 });
 addEventListener('hashchange', () => {
   const wanted = location.hash;
-  if (current?.isUnsaved?.()) {
+  if (isUnsaved()) {
     history.replaceState(null, '', current.hash);
     unlessUnsaved(() => {
       close();
@@ -232,7 +243,7 @@ addEventListener('hashchange', () => {
   scrollTo(0, 0);
 });
 addEventListener('beforeunload', (event) => {
-  if (current?.isUnsaved?.()) event.preventDefault();
+  if (isUnsaved()) event.preventDefault();
 });
 [...tabs.children].filter((tab) => !views[tab.hash.slice(1)]).forEach((tab) => tab.remove());
 document.addEventListener('visibilitychange', () => {

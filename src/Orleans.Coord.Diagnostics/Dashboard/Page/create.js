@@ -33,14 +33,14 @@ export function addChild(path, open) {
     el('p', { class: 'hint', text: 'This page has no session, so it cannot create ephemeral znodes. '
       + 'Use: coord create --ephemeral' }),
     el('label', { for: 'child-access', text: 'Permissions' }), access], 'Create', async () => {
-    if (name.value === '' && !numbered.checked) return 'Enter a name.';
-    if (name.value.includes('/')) return 'A name cannot contain a slash. Create the parent first.';
-    if (kind.value === 'ttl' && !(minutes.valueAsNumber > 0)) return 'The time to live must be at least one minute.';
+    if (name.value === '' && !numbered.checked) return { error: 'Enter a name.' };
+    if (name.value.includes('/')) return { error: 'A name cannot contain a slash. Create the parent first.' };
+    if (kind.value === 'ttl' && !(minutes.valueAsNumber > 0)) {
+      return { error: 'The time to live must be at least one minute.' };
+    }
     const answer = await change(`${path === '/' ? '' : path}/${name.value}`, { action: 'create', access: access.value,
       kind: kind.value, ttl_ms: kind.value === 'ttl' ? minutes.valueAsNumber * MINUTE_MS : -1,
       sequential: numbered.checked, data: toBase64(new TextEncoder().encode(data.value)) });
-    if (answer.error) return answer.error;
-    open(answer.path);
-    return null;
+    return { error: answer.error, text: `${answer.path} is created.`, next: () => open(answer.path) };
   });
 }

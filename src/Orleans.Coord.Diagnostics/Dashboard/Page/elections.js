@@ -54,14 +54,17 @@ export function elections(main) {
     isAboutServers: true,
     async refresh() {
       const answer = await get('elections');
-      if (answer.error) throw new Error(answer.error);
+      if (answer.error && !answer.elections?.length) throw new Error(answer.error);
       const all = answer.elections.toReversed();
-      render(summary, answer.leaderless ? 'This silo has no leader now. The elections below are earlier ones.'
+      const leaderless = answer.scope === 'ensemble' ? 'No leader reports now. The election below is an earlier one.'
+        : 'This silo has no leader now. The elections below are earlier ones.';
+      render(summary, answer.leaderless ? leaderless
         : answer.alone ? 'This silo is the only member. It needs no election.'
         : all.length === 0 ? 'No election is known.'
           : answer.scope === 'ensemble' ? 'The newest election. Use --admin to see all that are remembered.'
             : all.length === 1 ? 'One election is known.' : `${count(all.length)} elections, newest first.`);
       render(list, all.map(card));
+      if (answer.error) throw new Error(answer.error);
     },
   };
 }

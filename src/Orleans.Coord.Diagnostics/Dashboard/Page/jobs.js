@@ -66,6 +66,7 @@ function card(job, send) {
     el('p', { class: 'hint' }, el('span', { class: 'mono', text: state.schedule }), ` ${state.timeZone} · `,
       el('span', { class: job.hosts === 0 ? 'bad' : false,
         text: job.hosts === 1 ? '1 host' : `${count(job.hosts)} hosts` }), ' · ', el('span', {}, next(job)),
+      job.host && [' · in ', el('span', { class: 'mono', text: job.host })],
       job.lock && [' · ',
         el('a', { href: filtered('locks', job.lock), text: 'Its lock', 'aria-label': `Its lock: ${label}` })]),
     state.requested && el('p', { class: 'row' },
@@ -81,8 +82,9 @@ export function jobs(main, { filter }) {
     give(`${pending} ${job.label}`, async () => {
       const answer = await order(job, action);
       if (!answer.done) return { error: answer.error ?? answer.text };
+      // A key may leave a filtered list by the order itself.
       return { text: result(job.label),
-        isTrue: holds && (() => view.answer.jobs.some((now) => now.path === job.path && holds(now))) };
+        isTrue: holds && (() => !view.answer.jobs.some((now) => now.path === job.path && !holds(now))) };
     });
   }
 
@@ -91,9 +93,9 @@ export function jobs(main, { filter }) {
     title: 'Jobs',
     hint: 'The scheduled jobs of your applications, those in trouble first. A pause lets a run go on to its end. '
       + `Times are in your browser’s zone, ${Intl.DateTimeFormat().resolvedOptions().timeZone}.`,
-    placeholder: 'Job, key or host',
+    placeholder: 'Job, key, process, error, “paused” or “failed”',
     filter,
-    above: (answer) => classes('jobs', answer.classes, 'Last runs on each host'),
+    above: (answer) => classes('jobs', answer.classes),
     draw: (answer) => answer.jobs.map((job) => card(job, send)),
   });
   return view;

@@ -1,5 +1,6 @@
 // What the views of locks, jobs, singletons and sessions share: a filter that the server applies, and a list of cards.
 import { count, duration, el } from './dom.js';
+import { keepInAddress } from './address.js';
 import { get } from './api.js';
 import { render } from './render.js';
 
@@ -14,7 +15,7 @@ function summary({ total, matches, shown, age_ms: age, notes }, filter) {
     : total === 0 && notes.length === 0 ? 'There are none.' : `${count(total)} in all.`;
   return [el('span', { role: 'status', text: [found, shown < matches ? `The first ${count(shown)} are shown.` : null,
     ...notes].filter((part) => part !== null).join(' ') }),
-  age > NOTABLE_AGE_MS ? ` They were counted ${duration(age)} ago.` : null];
+  el('span', { class: 'age', text: age > NOTABLE_AGE_MS ? `Counted ${duration(age)} ago` : '' })];
 }
 
 /**
@@ -27,9 +28,14 @@ export function listView(main, { name, title, hint, placeholder, filter, above, 
     spellcheck: 'false', autocapitalize: 'off',
     oninput: () => {
       clearTimeout(timer);
-      timer = setTimeout(() => dispatchEvent(new Event('outdated')), TYPING_MS);
+      list.classList.add('old');
+      timer = setTimeout(() => {
+        if (!field.isConnected) return;
+        keepInAddress(name, field.value.trim());
+        dispatchEvent(new Event('outdated'));
+      }, TYPING_MS);
     } });
-  const [counts, top] = [el('p', { class: 'hint' }), el('div')];
+  const [counts, top] = [el('p', { class: 'hint counts' }), el('div')];
   const list = el('ul', { class: `plain ${name}` });
   main.append(el('h2', { text: title }), el('p', { class: 'hint', text: hint }), field, counts, top, list);
   return {
@@ -41,6 +47,7 @@ export function listView(main, { name, title, hint, placeholder, filter, above, 
       render(counts, summary({ ...answer, shown: answer[name].length }, asked));
       render(top, above?.(answer));
       render(list, draw(answer));
+      list.classList.toggle('old', asked !== field.value.trim());
     },
   };
 }

@@ -41,7 +41,7 @@ const free = (lock, holder) => ask(`Free ${lock.path}?`, consequence(lock, holde
       return { error: `The holder with the token ${holder.token} had left already. Nothing was freed.` };
     }
     return { error: result.error, text: `The token ${holder.token} no longer holds ${lock.path}.` };
-  }));
+  }, `free ${holder.path} ${holder.token}`));
 
 function row(person, lock, names) {
   const { behind } = person;

@@ -1,5 +1,6 @@
 // The map of silos and namespaces: where each member is, who leads, and what moves.
 import { bytes, count, el } from './dom.js';
+import { keepInAddress } from './address.js';
 import { grid as ask, linkTo } from './api.js';
 import { render } from './render.js';
 
@@ -148,9 +149,10 @@ function row(space, silos, link) {
 }
 
 /** The view. */
-export function namespaces(main) {
+export function namespaces(main, { filter: given }) {
   const top = el('div', { 'aria-live': 'polite' });
-  const filter = el('input', { type: 'search', placeholder: 'Name', 'aria-label': 'Filter namespaces', hidden: true });
+  const filter = el('input', { type: 'search', placeholder: 'Name', 'aria-label': 'Filter namespaces', hidden: true,
+    value: given });
   const map = el('table', { class: 'map' });
   const left = el('p', { class: 'hint', role: 'status' });
   main.append(top, el('section', { class: 'card' }, filter,
@@ -174,7 +176,10 @@ export function namespaces(main) {
       el('tfoot', {}, el('tr', {}, el('th', { scope: 'row', text: 'Load' }), grid.silos.map(siloFoot))));
   }
 
-  filter.addEventListener('input', draw);
+  filter.addEventListener('input', () => {
+    keepInAddress('namespaces', filter.value.trim());
+    draw();
+  });
   return {
     isAboutServers: true,
     async refresh() {

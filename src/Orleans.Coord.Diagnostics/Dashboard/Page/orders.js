@@ -22,14 +22,15 @@ function keep(isKept) {
 const isPending = (line) => line.kind === 'pending';
 
 /**
- * Gives an order, unless the same one is pending, and then has the view read again.
+ * Gives an order, unless the same one is pending, and then has the view read again. `id` tells orders apart whose
+ * pending lines read alike.
  *
  * `send` resolves to `{ error }`, to `{ text, isTrue }`, or to null if it shows its result itself. The text stays for
  * as long as `isTrue()`, which looks at the view's newest data. A line without that function says when it was true.
  */
-export async function give(pending, send) {
-  if (lines.some((line) => isPending(line) && line.id === pending)) return;
-  const line = { id: pending, kind: 'pending', text: `${pending}…` };
+export async function give(pending, send, id = pending) {
+  if (lines.some((line) => isPending(line) && line.id === id)) return;
+  const line = { id, kind: 'pending', text: `${pending}…` };
   const givenIn = visit;
   lines = [...lines.filter(isPending), line];
   draw();

@@ -2,8 +2,9 @@
 import { ago, bytes, count, duration, el, number, table } from './dom.js';
 import { get } from './api.js';
 import { Chart } from './charts.js';
+import { processes } from './processes.js';
 import { render } from './render.js';
-import { fact, group, status, troubles } from './status.js';
+import { aside, fact, fullness, group, status, troubles } from './status.js';
 
 const HOUR_MS = 3600000;
 const SPANS = { '5 min': 300000, '1 hour': HOUR_MS };
@@ -44,7 +45,8 @@ const name = (member) => el('span', {}, el('b', { text: member.name }), member.o
 const MEMBER = {
   Role: (member) => el('span', { class: `badge ${member.role}`, text: member.role }),
   State: health,
-  'Writes behind': (member) => count(member.lag),
+  'Writes behind': (member, all) => (
+    member.lag === null && all.some((one) => one.lag !== null) ? 'unknown' : count(member.lag)),
   'Feature level': (member) => count(member.feature_level || null),
   Data: sameState,
 };
@@ -70,11 +72,12 @@ function members(answer) {
   if (answer.members.length === 0) return null;
   // Columns without values are left out.
   const columns = Object.entries(COLUMNS[answer.scope])
-    .filter(([, cell]) => answer.members.some((member) => cell(member) !== '–'));
+    .filter(([, cell]) => answer.members.some((member) => cell(member, answer.members) !== '–'));
   const title = answer.scope === 'ensemble' ? 'Servers' : 'Members';
   return el('section', { class: 'card' }, el('h3', { text: title }),
     table(title, columns.map(([head]) => head),
-      answer.members.map((member) => ({ key: member.name, cells: columns.map(([, cell]) => cell(member)) }))),
+      answer.members.map((member) => (
+        { key: member.name, cells: columns.map(([, cell]) => cell(member, answer.members)) }))),
     answer.leader === null || answer.members.some((member) => member.lag !== null) ? null : el('p', { class: 'hint',
       text: `Only the leader, member ${answer.leader}, knows how far each member is behind.` }));
 }
@@ -100,6 +103,8 @@ function facts(answer) {
   return el('div', { class: 'groups' },
     group('Data', [
       fact('Znodes', count(figures.znode_count)), fact('Size', bytes(figures.approximate_data_size)),
+      fact('Tree in use',
+        fullness(100 * figures.coord_tree_bytes / figures.coord_tree_max_bytes, figures.coord_tree_max_bytes)),
       fact('Ephemeral', count(figures.ephemerals_count)), fact('Last zxid', answer.last_zxid),
       fact('Term', count(figures.coord_term)), fact('Feature level', count(figures.coord_feature_level))]),
     group('Clients', [
@@ -159,6 +164,7 @@ function glance(answer, found) {
 export function overview(main, { state }) {
   const top = el('div', { 'aria-live': 'polite' });
   const ensemble = el('div');
+  const hosts = el('div');
   const slow = el('div');
   const rest = el('div');
   const charts = [
@@ -175,28 +181,23 @@ export function overview(main, { state }) {
     spans.forEach((one) => one.setAttribute('aria-pressed', String(one.textContent === span)));
     charts.forEach((chart) => chart.draw(history, number, SPANS[span]));
   }
-  main.append(top, ensemble, el('div', { class: 'row heading' }, el('h2', { text: 'Load' }),
+  main.append(top, ensemble, hosts, el('div', { class: 'row heading' }, el('h2', { text: 'Load' }),
     el('div', { class: 'choices end', role: 'group', 'aria-label': 'Time shown' }, spans)),
     el('div', { class: 'charts' }, charts.map((chart) => chart.element)), slow,
     el('h2', { text: 'Figures' }), rest);
   let last = null;
-  let found = null;
-  let isChecking = false;
-  // This can take as long as an outage lasts, and the servers' state must not wait for it.
-  async function check() {
-    isChecking = true;
-    found = await troubles();
-    isChecking = false;
-    if (last) render(top, glance(last, found));
-  }
+  // These can take as long as an outage lasts, and the servers' state must not wait for them.
+  const found = aside(troubles, () => last && render(top, glance(last, found.answer)));
+  const listed = aside(() => get('processes').catch(() => ({})), () => render(hosts, processes(listed.answer)));
   return {
     isAboutServers: true,
     async refresh() {
-      if (!isChecking) check();
+      found.ask();
+      listed.ask();
       const answer = await get('overview', { since: history.at(-1)?.at ?? 0 });
       if (answer.error) throw new Error(answer.error);
       if (top.isConnected) render(state, answer.id ? `Member ${answer.id}, ${answer.state}` : answer.state);
-      render(top, glance(answer, found));
+      render(top, glance(answer, found.answer));
       render(ensemble, members(answer));
       render(slow, slowRequests(answer.slow_requests));
       render(rest, facts(answer));

@@ -1,5 +1,5 @@
 // What both overviews share: the card that says whether anything is wrong, and groups of figures.
-import { ago, el } from './dom.js';
+import { ago, bytes, el } from './dom.js';
 import { get } from './api.js';
 import { filtered } from './list.js';
 
@@ -9,7 +9,31 @@ export async function troubles() {
   return answer.troubles ?? [{ text: `Locks, jobs and singletons cannot be checked. ${answer.error}` }];
 }
 
-const warning = ({ text, since, view, filter }) => el('li', { key: view ? `${view} ${filter}` : text }, text,
+/** A part of an overview that others must not wait for. `ask` reads it, one read at a time, and then calls `draw`. */
+export function aside(read, draw) {
+  let reading = null;
+  const part = {
+    answer: null,
+    ask() {
+      reading ??= read().then((answer) => {
+        [part.answer, reading] = [answer, null];
+        draw();
+      });
+      return reading;
+    },
+  };
+  return part;
+}
+
+/** How full the tree is. */
+export const fullness = (percent, most) => (most > 0 && percent >= 0 ? `${Math.floor(percent)} % of ${bytes(most)}`
+  : '–');
+
+// The servers' sentences are also for terminals, so they put commands between backticks.
+const withCommands = (text) => text.split(/`(coord [^`]+)`/).map((part, i) => (i % 2 ? el('code', {}, part) : part));
+
+const warning = ({ text, since, view, filter }) => el('li', { key: view ? `${view} ${filter}` : text },
+  withCommands(text),
   since ? el('span', { 'aria-live': 'off' }, ' ', ago(since), '.') : null,
   view ? [' ', el('a', { href: filtered(view, filter), text: `Show under ${view[0].toUpperCase()}${view.slice(1)}` })]
     : null);

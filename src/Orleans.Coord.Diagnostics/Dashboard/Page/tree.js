@@ -133,6 +133,8 @@ export function tree(main, { filter }) {
   const before = kept.who === who() ? kept.lists : [];
   const siblings = parent === null ? null : before.find((one) => one.path === parent) ?? new Names(parent);
   const children = new Names(path);
+  siblings?.keepFilterAs('siblings');
+  children.keepFilterAs('children');
   kept = { who: who(), lists: [siblings, children].filter((list) => list !== null) };
   const head = el('div', { class: 'row' });
   const family = el('section', { class: 'card', id: 'children', hidden: true }, head, children.element);
@@ -208,6 +210,5 @@ export function tree(main, { filter }) {
       siblings?.follow();
       if (!answer.error && children.pzxid !== answer.stat.pzxid) children.follow();
     },
-    isUnsaved: () => body.querySelector('form[data-unsaved]') !== null,
   };
 }

@@ -1,3 +1,4 @@
+using Orleans.Coord.Client;
 using Orleans.Coord.Client.Hosting;
 using Orleans.Coord.Clustering;
 using Orleans.Coord.Recipes;
@@ -35,5 +36,32 @@ internal sealed class Digest : ICoordJob
 [GrainType("poller")]
 internal sealed class Poller : SingletonGrain
 {
-    protected override Task RunAsync(CoordHandle hold, CancellationToken lost) => Task.Delay(Timeout.Infinite, lost);
+    protected override Task RunAsync(CoordHandle hold, CancellationToken lost) =>
+        Troubles.WorkAsync(this.GetPrimaryKeyString() == "tenant-42" ? "unreachable" : null, lost);
+}
+
+internal sealed class PlainPoller : ICoordSingleton
+{
+    public Task RunAsync(CoordSingletonRun run, CancellationToken cancellationToken) =>
+        Troubles.WorkAsync(run.Key == "tenant-42" ? "unreachable" : null, cancellationToken);
+}
+
+internal sealed class Cleaner(CoordDataSource source) : LeaderBackgroundService(source, "/shop/cleaner")
+{
+    protected override Task LeadAsync(CoordHandle leadership, CancellationToken lost) =>
+        Troubles.WorkAsync("locked", lost);
+}
+
+internal static class Troubles
+{
+    /// <summary>Works until it is cancelled, or throws as soon as a file exists.</summary>
+    public static async Task WorkAsync(string? file, CancellationToken lost)
+    {
+        while (!File.Exists(file))
+        {
+            await Task.Delay(file is null ? Timeout.Infinite : 200, lost);
+        }
+
+        throw new IOException($"The mailbox is {file}");
+    }
 }

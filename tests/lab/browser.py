@@ -100,6 +100,11 @@ class Browser:
         held()
         self._call("Input.dispatchMouseEvent", type="mouseReleased", button="left", clickCount=1, **spot)
 
+    def reload(self):
+        self.run("window.isOld = true")
+        self._call("Page.reload")
+        self.wait_for("!window.isOld && !!document.querySelector('main h2')", "the new page")
+
     def forget_cookies(self):
         self._call("Network.clearBrowserCookies")
 

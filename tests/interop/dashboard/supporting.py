@@ -336,7 +336,8 @@ def nginx(locations):
     (folder / "nginx.conf").write_text(
         f"daemon off; master_process off; pid {folder}/pid; events {{}} "
         f"http {{ access_log off; {temporary} server {{ listen {HOST}:{port}; {passed} }} }}")
-    process = subprocess.Popen(["/usr/sbin/nginx", "-e", "stderr", "-c", folder / "nginx.conf"])
+    program = shutil.which("nginx") or "/usr/sbin/nginx"
+    process = subprocess.Popen([program, "-e", "stderr", "-c", folder / "nginx.conf"])
     try:
         suite.eventually((folder / "pid").exists, "nginx to listen")
         yield f"http://{HOST}:{port}"

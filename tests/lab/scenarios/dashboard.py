@@ -228,11 +228,11 @@ class Axe:
 class Application(Sample):
     """A silo with jobs, singletons and the dashboard."""
 
-    def __init__(self, members, folder):
+    def __init__(self, members, folder, *settings):
         self.url = f"http://{HOST}:{servers.free_port()}"
         super().__init__(
             "Dashboard.Application", f"servers={','.join(member.address for member in members)}", f"urls={self.url}",
-            f"port={servers.free_port()}", command=["dotnet", PROGRAM], folder=folder,
+            f"port={servers.free_port()}", *settings, command=["dotnet", PROGRAM], folder=folder,
             # The keys of its cookies go there.
             environment={"HOME": str(folder)})
 
@@ -243,9 +243,9 @@ class Application(Sample):
 class World:
     """Members, and applications that use them."""
 
-    def __init__(self, members=1, applications=1):
+    def __init__(self, members=1, applications=1, settings=()):
         self.members = servers.ensemble(
-            members, ["Coord:Dashboard=true", f"Coord:MaxSessionTimeoutMs={SESSION_MS}"])
+            members, ["Coord:Dashboard=true", f"Coord:MaxSessionTimeoutMs={SESSION_MS}", *settings])
         self._count = applications
         self._ends = contextlib.ExitStack()
 
@@ -261,7 +261,7 @@ class World:
             for application in self.applications:
                 suite.eventually(lambda: RUNS in application.lines or application.process.poll(), "the application")
                 assert RUNS in application.lines, "\n".join(application.lines)
-            self.application = self.applications[0]
+            self.application = next(iter(self.applications), None)
             self.client = self.connect()
             self._ends = ends.pop_all()
         return self

@@ -46,31 +46,36 @@ internal sealed class SingletonZnodes(CoordClient client, SingletonPaths paths, 
             return false;
         }
 
-        Task<Stat?> state = client.ExistsAsync(_state, cancellationToken);
-        state.Forget();
+        Task<Stat?[]> own = Task.WhenAll(
+            client.ExistsAsync(_state, cancellationToken), client.ExistsAsync(_lock, cancellationToken));
+        own.Forget();
+        Stat? added = null;
         if (isKeyed)
         {
             // The caller of the grain may have added the key through another server a moment ago.
-            if ((await client.ExistsAsync(Key, cancellationToken).ConfigureAwait(false)
-                ?? await client.ExistsAsync(Key, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false))
-                is not { } added)
+            added = await client.ExistsAsync(Key, cancellationToken).ConfigureAwait(false)
+                ?? await client.ExistsAsync(Key, ReadMode.Linearizable, cancellationToken).ConfigureAwait(false);
+            if (added is null)
             {
                 return false;
             }
-
-            if (added.DataLength > 0)
-            {
-                client.TrySetAsync(Key, default, cancellationToken).Forget();
-            }
         }
 
-        if (await state.ConfigureAwait(false) is null
-            && (await client.TryCreateAsync(_state, acl: acl, cancellationToken: cancellationToken)
-                .ConfigureAwait(false)).Code == CoordErrorCode.NoNode)
+        Stat?[] found = await own.ConfigureAwait(false);
+        bool hasLine = found[1] is not null;
+        if (found[0] is null)
         {
-            // Somebody has deleted the class's folders, or the tree has lost them with all its data.
-            await client.EnsurePathAsync(paths.Root, cancellationToken).ConfigureAwait(false);
-            await client.EnsurePathAsync(_state, acl, cancellationToken).ConfigureAwait(false);
+            hasLine = await CreateStateAsync(added?.DataLength > 0, acl, cancellationToken).ConfigureAwait(false);
+        }
+        else if (added?.DataLength > 0)
+        {
+            client.TrySetAsync(Key, default, cancellationToken).Forget();
+        }
+
+        // Thousands of keys start together, so the lock is spared the write that makes sure of its parent.
+        if (hasLine)
+        {
+            KnownParents.TryAdd(client, _lock);
         }
 
         return true;
@@ -126,6 +131,32 @@ internal sealed class SingletonZnodes(CoordClient client, SingletonPaths paths, 
         }
 
         return wasThere;
+    }
+
+    // One write creates the state and the lock's parent, and frees the room that the key's znode has kept for them.
+    // Returns false if it was refused.
+    private async Task<bool> CreateStateAsync(
+        bool freesRoom, IReadOnlyList<Acl> acl, CancellationToken cancellationToken)
+    {
+        CoordTransaction all = freesRoom ? client.CreateTransaction().Set(Key, default) : client.CreateTransaction();
+        try
+        {
+            await all.Create(_state, acl: acl).Create(_lock, mode: CreateMode.Container).CommitAsync(cancellationToken)
+                .ConfigureAwait(false);
+            return true;
+        }
+        catch (TransactionFailedException e) when (e.Code is CoordErrorCode.NodeExists or CoordErrorCode.NoNode)
+        {
+            if (e.Code == CoordErrorCode.NoNode && e.Path == _state)
+            {
+                // Somebody has deleted the class's folders, or the tree has lost them with all its data.
+                await client.EnsurePathAsync(paths.Root, cancellationToken).ConfigureAwait(false);
+                await client.EnsurePathAsync(_state, acl, cancellationToken).ConfigureAwait(false);
+            }
+
+            // Otherwise another host was faster, or the key was removed, which the term finds out under its lock.
+            return false;
+        }
     }
 
     // It empties the state in the same write.

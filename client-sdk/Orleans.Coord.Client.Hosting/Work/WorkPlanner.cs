@@ -26,8 +26,9 @@ internal sealed partial class WorkPlanner(
 {
     private static readonly Dictionary<string, string[]> NoPlan = [];
 
-    // Each change of a list makes every host read it whole. So a long list is read at most five times a second.
-    private static readonly TimeSpan RestPerKey = TimeSpan.FromMicroseconds(20);
+    // Each change of a list makes every host read it whole and plan anew. That must take only a small part of
+    // the time while keys are being added, so the longest list is read at most once a second.
+    private static readonly TimeSpan RestPerKey = TimeSpan.FromMicroseconds(100);
 
     private readonly Lock _gate = new();
     private readonly TimeProvider _clock = source.Options.TimeProvider;

@@ -44,7 +44,8 @@ builder.UseOrleans(silo => silo
     .AddCoord(coord => (coord.GrainStorage, coord.ClientPort) = ("coord", given.GetValue("clientPort", 2181))));
 builder.Services.AddDbContext<ShopDb>(db => db.UseNpgsql(database, npgsql => npgsql.EnableRetryOnFailure()));
 builder.Services.AddCoordJob<Stock>("Stock", "*/2 * * * * *");
-builder.Services.AddCoordJob<Report>("Report", "0 3 * * *", job => job.Timeout = TimeSpan.FromHours(1));
+builder.Services.AddCoordJob<Report>(
+    "Report", "0 3 * * *", job => (job.Timeout, job.Retries) = (TimeSpan.FromHours(1), 2));
 builder.Services.AddHealthChecks().AddCoordJobs();
 builder.Services.AddOpenTelemetry().WithMetrics(metrics => metrics.AddCoordInstrumentation().AddPrometheusExporter());
 builder.Services.AddAuthorization().AddAuthentication().AddCookie(cookie => cookie.LoginPath = "/login");

@@ -21,7 +21,12 @@ builder.AddCoordPostgres(given["connection"], coord =>
         coord.Settings[setting.Key] = setting.Value;
     }
 });
-builder.UseOrleans(silo => silo.AddCoordSingleton<Importer>().AddCoordSingletonByKey<Poller>());
+
+// In 0.6.0 these grains ran in the call's own silo. The changelog's step gives them one with the call's name.
+builder.UseOrleans(silo => silo
+    .UseLocalhostClustering(given.GetValue<int>("siloPort"), gatewayPort: 0, serviceId: "Recorded")
+    .AddCoordSingleton<Importer>()
+    .AddCoordSingletonByKey<Poller>());
 builder.Services.AddCoordJob<Work>("Report", "* * * * * *");
 builder.Services.AddCoordJobByKey<Work>("Invoice", job => job.Retries = 0);
 using IHost host = builder.Build();

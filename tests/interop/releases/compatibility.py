@@ -258,7 +258,8 @@ class Keyed(applications.Process):
         port = servers.free_port()
         self.address = at(port).address
         super().__init__("dotnet", program, f"connection={database.connection_string()}", f"port={servers.free_port()}",
-                         f"Coord:ClientAddress={zkwire.HOST}", f"Coord:ClientPort={port}", *SETTINGS[:-1])
+                         f"siloPort={servers.free_port()}", f"Coord:ClientAddress={zkwire.HOST}",
+                         f"Coord:ClientPort={port}", *SETTINGS[:-1])
 
     def ask(self, *command):
         self.await_line("^ready")

@@ -72,7 +72,8 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
     private const int GlancesPerProbe = 15;
 
     // A fail-over breaks the way to a far owner, and may lose writes that only that owner knows of. So it gets time to
-    // connect again before it is taken for dead, and more if this silo has seen the store fail.
+    // connect again before it is taken for dead, and more if this silo has seen the store fail. Slow answers of
+    // the store do not stretch this time, because the holders' sessions run out meanwhile.
     private const int FarPatienceMs = 4000;
     private const int FarPatienceAfterOutageMs = 8000;
 
@@ -98,6 +99,7 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
 
     private HeadMark? _watched;
     private long _unchangedMs;
+    private long _changedAtMs;
     private long _readAtMs;
     private long _notBeforeMs = long.MinValue;
     private int _failures;
@@ -172,6 +174,7 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
 
         bool hasChanged = mark != _watched;
         _unchangedMs = hasChanged ? 0 : _unchangedMs + Math.Min(nowMs - _readAtMs, MostCreditMs);
+        _changedAtMs = hasChanged ? nowMs : _changedAtMs;
         (Head, Memory, _watched, _readAtMs) = (head, Memory with { Newest = mark }, mark, nowMs);
         (_hasAsked, _isUnsure) = (_hasAsked && !hasChanged, _isUnsure && !hasChanged);
         bool isStrange = head is not null && head.Note.Cluster != own.Cluster;
@@ -227,7 +230,8 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
         Memory = answers.Aggregate(Memory, static (known, answer) => known.With(answer ?? LogMemory.None));
         _isUnsure = !HasHeardEnough(answers);
         bool awaitsOwner = IsOwnerFar && State == OwnershipState.Watching && Head is { Note.IsReleased: false }
-            && answers.Contains(null) && _unchangedMs < (_hasSeenOutage ? FarPatienceAfterOutageMs : FarPatienceMs);
+            && answers.Contains(null)
+            && _readAtMs - _changedAtMs < (_hasSeenOutage ? FarPatienceAfterOutageMs : FarPatienceMs);
         _hasAsked = !_isUnsure && !awaitsOwner;
 
         // What they remember may be newer than the last read.
@@ -250,7 +254,6 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
         if (quietMs <= PulseMs + ProbeMs)
         {
             (State, _watched, _glancesLeft) = (OwnershipState.Following, null, GlancesPerProbe);
-            _hasSeenOutage = false;
             return Follow();
         }
 
@@ -278,8 +281,13 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
         return new(OwnershipAction.Read, Head is null && written == default ? WatchMs : 0);
     }
 
-    private OwnershipStep Follow() =>
-        IsOwnerFar && _glancesLeft-- > 0 ? new(OwnershipAction.Read, GlanceMs) : new(OwnershipAction.Probe, ProbeMs);
+    private OwnershipStep Follow()
+    {
+        _hasSeenOutage = false;
+        return IsOwnerFar && _glancesLeft-- > 0
+            ? new(OwnershipAction.Read, GlanceMs)
+            : new(OwnershipAction.Probe, ProbeMs);
+    }
 
     // An owner answers a ping only after a write of the head. So each holder has given up a session's time-out after
     // the last such write. If this store is a copy, the original's owner may still write, and the wait begins anew

@@ -35,6 +35,8 @@ def project() -> Iterator[Path]:
         file = folder / "Inspected.csproj"
         file.write_text(file.read_text().replace("CHECKOUT", str(servers.REPOSITORY)))
         (folder / "work").mkdir()
+        # WebApplicationFactory looks for the project beside its solution.
+        Path(place, "Inspected.slnx").write_text("<Solution />")
         dotnet(folder, *BUILD, NO_DOCUMENT)
         yield folder
 

@@ -38,7 +38,7 @@ internal static class SelfTest
     public static async Task RunAsync(string connection)
     {
         await using WebApplicationFactory<Program> app = new WebApplicationFactory<Program>().WithWebHostBuilder(
-            web => web.UseEnvironment("Testing").UseContentRoot(Environment.CurrentDirectory).ConfigureAppConfiguration(
+            web => web.UseEnvironment("Testing").ConfigureAppConfiguration(
                 settings => settings.AddInMemoryCollection([new("ConnectionStrings:db", connection)])));
         Console.WriteLine($"paid under token {await app.CreateClient().GetStringAsync("/pay")}");
     }

@@ -15,7 +15,7 @@ class Process(applications.Answering):
 
     def __init__(self, ends: contextlib.ExitStack, program: list[str], arguments: list[str]) -> None:
         self.arguments = arguments
-        super().__init__(*program, *arguments)
+        super().__init__(*program, *arguments, folder=Path.cwd())
         ends.enter_context(self)
 
     def answer(self) -> float:

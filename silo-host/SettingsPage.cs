@@ -5,7 +5,7 @@ using static Orleans.Coord.Runtime.WaysToRun;
 
 namespace Orleans.Coord.SiloHost;
 
-/// <summary>Writes <c>docs/SETTINGS.md</c> from the declarations of the settings.</summary>
+/// <summary>Writes <c>docs/reference/settings.md</c> from the declarations of the settings.</summary>
 internal static class SettingsPage
 {
     private const string Head = """
@@ -16,9 +16,9 @@ internal static class SettingsPage
         `--address` and `--host` are short for `ClientPort`, `DataDirectory`, `ClientAddress` and `Host`.
 
         A silo does not start if a setting is unknown, out of range, or without effect in its
-        [way to run](MODES.md). It says which setting is wrong, and what to write instead.
+        [way to run](../start/ways.md). It says which setting is wrong, and what to write instead.
 
-        Some defaults are lower in a [silo with little memory](LIMITS.md#silos-with-little-memory).
+        Some defaults are lower in a [silo with little memory](limits.md#silos-with-little-memory).
 
         `./coord settings` generates this page from the declarations in `src/Orleans.Coord.Runtime/Settings`.
 

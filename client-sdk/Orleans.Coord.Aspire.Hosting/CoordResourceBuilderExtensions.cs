@@ -71,7 +71,7 @@ public static partial class CoordResourceBuilderExtensions
 
     /// <summary>Changes a setting of the servers.</summary>
     /// <param name="builder">The ensemble.</param>
-    /// <param name="name">Its name in <c>docs/SETTINGS.md</c>, for instance <c>MinSessionTimeoutMs</c>.</param>
+    /// <param name="name">Its name in <c>docs/reference/settings.md</c>, such as <c>MinSessionTimeoutMs</c>.</param>
     /// <param name="value">The new value.</param>
     public static IResourceBuilder<CoordResource> WithSetting(
         this IResourceBuilder<CoordResource> builder, string name, string value)

@@ -24,7 +24,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A voter cannot be reached, so the ensemble survives fewer failures than it should."
-          action: "`coord status` names it. Start it, or replace it if its machine is gone: docs/MEMBERSHIP.md."
+          action: "`coord status` names it. Start it, or replace it if its machine is gone: docs/service/members.md."
       - alert: CoordDiskHung
         expr: coord_disk_hung == 1
         for: 30s
@@ -65,7 +65,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Member {{ $labels.member }} does not follow its leader."
-          action: "If it runs, look at its disk and its load. Start it, or replace it if its machine is gone: docs/MEMBERSHIP.md."
+          action: "If it runs, look at its disk and its load. Start it, or replace it if its machine is gone: docs/service/members.md."
       - alert: CoordSlowSync
         expr: coord_health{check="disk_slow"} > 0
         for: 5m
@@ -156,7 +156,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Few ids are left for new members of the cluster, or of a namespace."
-          action: "`coord status` says which. See the section Ids of docs/MEMBERSHIP.md."
+          action: "`coord status` says which. See the section Ids of docs/service/members.md."
       - alert: CoordLoginsRefused
         expr: increase(auth_failed_count[10m]) > 20
         labels: {severity: warning}
@@ -188,7 +188,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No member of the namespace {{ $labels.name }} serves, so all its clients wait."
-          action: "`coord namespace show {{ $labels.name }}` names the silos of its members. Start those that are down. If they are lost for good: docs/GRID.md."
+          action: "`coord namespace show {{ $labels.name }}` names the silos of its members. Start those that are down. If they are lost for good: docs/service/namespaces.md."
       # A lost member is rebuilt after Coord:HealAfterMs, five minutes by default.
       - alert: CoordNamespaceDegraded
         expr: >-

@@ -25,7 +25,7 @@ tests:
           - exp_labels: {severity: warning, job: coord, instance: a, member: "2"}
             exp_annotations:
               summary: "Member 2 does not follow its leader."
-              action: "If it runs, look at its disk and its load. Start it, or replace it if its machine is gone: docs/MEMBERSHIP.md."
+              action: "If it runs, look at its disk and its load. Start it, or replace it if its machine is gone: docs/service/members.md."
       - {eval_time: 4m, alertname: CoordNoQuorum, exp_alerts: []}
       - eval_time: 6m
         alertname: CoordNoQuorum
@@ -40,7 +40,7 @@ tests:
           - exp_labels: {severity: critical, job: coord}
             exp_annotations:
               summary: "A voter cannot be reached, so the ensemble survives fewer failures than it should."
-              action: "`coord status` names it. Start it, or replace it if its machine is gone: docs/MEMBERSHIP.md."
+              action: "`coord status` names it. Start it, or replace it if its machine is gone: docs/service/members.md."
   - name: a silo cannot join its cluster
     interval: 15s
     input_series:
@@ -278,7 +278,7 @@ tests:
           - exp_labels: {severity: critical, job: coord, name: orders}
             exp_annotations:
               summary: "No member of the namespace orders serves, so all its clients wait."
-              action: "`coord namespace show orders` names the silos of its members. Start those that are down. If they are lost for good: docs/GRID.md."
+              action: "`coord namespace show orders` names the silos of its members. Start those that are down. If they are lost for good: docs/service/namespaces.md."
       - {eval_time: 14m, alertname: CoordNamespaceDegraded, exp_alerts: []}
       - eval_time: 19m
         alertname: CoordNamespaceNoQuorum
@@ -286,7 +286,7 @@ tests:
           - exp_labels: {severity: critical, job: coord, name: orders}
             exp_annotations:
               summary: "No member of the namespace orders serves, so all its clients wait."
-              action: "`coord namespace show orders` names the silos of its members. Start those that are down. If they are lost for good: docs/GRID.md."
+              action: "`coord namespace show orders` names the silos of its members. Start those that are down. If they are lost for good: docs/service/namespaces.md."
   - name: a namespace fills, changes its leader again and again, and has no backups
     interval: 15s
     input_series:

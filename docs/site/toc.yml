@@ -1,7 +1,5 @@
-- name: Quick start
-  href: docs/QUICKSTART.md
-- name: Guide
+- name: Manual
   href: docs/
-  topicHref: docs/DOTNET.md
+  topicHref: docs/start/ways.md
 - name: API
   href: api/

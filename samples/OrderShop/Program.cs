@@ -1,7 +1,6 @@
-// A web shop whose locks and jobs an operator can see and steer. The log is in the shop's own Redis. Its invoices and
-// stock counts are in PostgreSQL, written through EF Core in fenced transactions:
+// A web shop whose locks and jobs an operator can see and steer. It needs only PostgreSQL, where it also writes its
+// invoices and stock counts, through EF Core in fenced transactions:
 //
-//     redis-server --appendonly yes --appendfsync always
 //     dotnet run --project samples/OrderShop -- password=secret urls=http://localhost:8081 \
 //         "db=Host=localhost;Username=postgres"
 //
@@ -12,14 +11,12 @@
 //
 // Log in at http://localhost:8081/coord, find the holder under Locks, and free it. Under Jobs, pause Stock and run
 // Report, which fails until the folder `reports` exists. /metrics and /health tell the same, and so do `./coord locks`
-// and `./coord jobs`. A second shop needs ports of its own: port=11112 clientPort=2182 urls=http://localhost:8082.
-using System.Net;
+// and `./coord jobs`, with `--database` and the same string. A second shop needs only other urls.
 using Microsoft.EntityFrameworkCore;
 using OpenTelemetry.Metrics;
 using OrderShop;
 using Orleans.Coord.Client;
 using Orleans.Coord.Recipes;
-using StackExchange.Redis;
 
 WebApplicationBuilder builder = WebApplication.CreateBuilder(args);
 ConfigurationManager given = builder.Configuration;
@@ -35,13 +32,15 @@ if (given["db"] is not { Length: > 0 } database)
     return 2;
 }
 
-var redis = ConfigurationOptions.Parse(given["redis"] ?? "localhost:6379");
 builder.Logging.SetMinimumLevel(LogLevel.Warning);
-builder.UseOrleans(silo => silo
-    .UseRedisClustering(clustering => clustering.ConfigurationOptions = redis)
-    .ConfigureEndpoints(IPAddress.Loopback, given.GetValue("port", 11111), gatewayPort: 0)
-    .AddRedisGrainStorage("coord", store => (store.ConfigurationOptions, store.DeleteStateOnClear) = (redis, true))
-    .AddCoord(coord => (coord.GrainStorage, coord.ClientPort) = ("coord", given.GetValue("clientPort", 2181))));
+builder.AddCoordPostgres(database, coord =>
+{
+    // Optional: a port for ZooKeeper's clients, and for `coord` without --database.
+    if (given["clientPort"] is { } port)
+    {
+        coord.Settings["ClientPort"] = port;
+    }
+});
 builder.Services.AddDbContext<ShopDb>(db => db.UseNpgsql(database, npgsql => npgsql.EnableRetryOnFailure()));
 builder.Services.AddCoordJob<Stock>("Stock", "*/2 * * * * *");
 builder.Services.AddCoordJob<Report>(

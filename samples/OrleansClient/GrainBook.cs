@@ -5,7 +5,7 @@ using Orleans.Coord.Client;
 using Orleans.Coord.Grains;
 using Orleans.Coord.Recipes;
 
-/// <summary>The examples of docs/ORLEANS.md, word for word.</summary>
+/// <summary>The examples of docs/orleans/grains.md, word for word.</summary>
 internal static class GrainBook
 {
     public static IHost Connect(HostApplicationBuilder builder)

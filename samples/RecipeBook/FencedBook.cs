@@ -1,4 +1,4 @@
-// The examples of docs/recipes/fenced-transactions.md, word for word.
+// The examples of docs/app/fenced-transactions.md, word for word.
 using System.Data.Common;
 using Dapper;
 using Microsoft.EntityFrameworkCore;

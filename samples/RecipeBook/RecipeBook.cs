@@ -1,4 +1,4 @@
-// The examples of docs/recipes: each page's code is here, word for word, and compiled. A test compares the two.
+// The examples of the manual: each page's code is here, word for word, and compiled. A test compares the two.
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

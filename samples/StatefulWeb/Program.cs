@@ -1,5 +1,5 @@
 // A web application whose silos need no other service. kubernetes.yaml runs it as a StatefulSet: see
-// docs/KUBERNETES.md. On one machine:
+// docs/orleans/kubernetes.md. On one machine:
 //
 //     ./coord key new ensemble.key
 //     export Cluster__Members=localhost Cluster__KeyFile=ensemble.key Cluster__DataDirectory=web-data

@@ -1,4 +1,4 @@
-# Three members with volumes, and further silos that keep no data. docs/KUBERNETES.md explains it.
+# Three members with volumes, and further silos that keep no data. docs/orleans/kubernetes.md explains it.
 apiVersion: v1
 kind: Service
 metadata: {name: web}

@@ -1,15 +1,16 @@
-// Orleans silos without a disk or a lasting name, with a lock, a singleton and a job. The log is in the application's
-// own grain storage, here a Redis that syncs each write:
+// Orleans silos without a disk or a lasting name, with a lock, a singleton and a job. Their clustering is in Redis, and
+// the log is in their grain storage: a PostgreSQL with Orleans' tables (docs/orleans/grain-storage.md).
 //
 //     redis-server --appendonly yes --appendfsync always
 //
 // Then in any number of shells, each with its own name and ports:
 //
-//     dotnet run --project samples/StoreCluster -- name=ann address=127.0.0.1 port=11111 urls=http://localhost:8081
+//     dotnet run --project samples/StoreCluster -- "db=Host=localhost;Username=postgres" \
+//         name=ann address=127.0.0.1 port=11111 urls=http://localhost:8081
 //
 // Stop or kill any silo: the others keep their locks. Stop all and start one: the count and the tokens go on.
-// In a container, only redis=HOST:PORT is needed. /ready is for the pod's readiness probe. /health is for alerts: it
-// also fails while the store is away, and then on all silos.
+// Without db=, the log is in Redis too, so a container needs only redis=HOST:PORT. /ready is for the pod's readiness
+// probe. /health is for alerts: it also fails while the store is away, and then on all silos.
 using System.Net;
 using Orleans.Configuration;
 using StackExchange.Redis;
@@ -33,9 +34,20 @@ builder.UseOrleans(silo =>
     });
 
     // What it adds.
-    silo.AddRedisGrainStorage("coord", store => store.ConfigurationOptions = redis)
-        .AddCoord(coord => coord.GrainStorage = "coord")
-        .AddCoordSingleton<Counter>();
+    if (given["db"] is { } database)
+    {
+        silo.AddAdoNetGrainStorage("coord", store =>
+        {
+            store.Invariant = "Npgsql";
+            store.ConnectionString = $"{database};Application Name=coord;No Reset On Close=true;Connection Lifetime=5";
+        });
+    }
+    else
+    {
+        silo.AddRedisGrainStorage("coord", store => store.ConfigurationOptions = redis);
+    }
+
+    silo.AddCoord(coord => coord.GrainStorage = "coord").AddCoordSingleton<Counter>();
 });
 builder.Services.AddCoordJob<Tick>("Tick", "* * * * * *");
 builder.Services.AddHostedService<Holder>();

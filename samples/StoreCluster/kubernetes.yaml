@@ -1,4 +1,5 @@
-# A plain Deployment: no volumes, no lasting names, no order. Put your Redis into `redis`.
+# A plain Deployment: no volumes, no lasting names, no order. Put your Redis into `redis`. For the log in PostgreSQL,
+# add `db`.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: silos}

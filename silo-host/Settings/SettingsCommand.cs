@@ -19,7 +19,7 @@ internal static class SettingsCommand
             Description = "With --from: the server whose settings to print. By default the file myid says which",
             HelpName = "N",
         };
-        var command = new Command("settings", "Print all settings, as docs/SETTINGS.md has them") { from, myid };
+        var command = new Command("settings", "Print all settings, as the manual has them") { from, myid };
         command.SetAction(parsed => Run(parsed.GetValue(from), parsed.GetValue(myid), Console.Out, Console.Error));
         return command;
     }

@@ -37,7 +37,7 @@ internal sealed partial class ZooCfg
         Take("peerType");
         if (servers.Length == 1)
         {
-            Note(ownLine, "is the only server, so the silo runs alone. It can grow later: docs/MEMBERSHIP.md.");
+            Note(ownLine, "is the only server, so the silo runs alone. It can grow later: docs/service/members.md.");
             return;
         }
 

@@ -136,7 +136,8 @@ internal sealed partial class ZooCfg
                 + $" --voters {string.Join(',', _voters)}";
         Note(
             data,
-            $"stays ZooKeeper's, and the silo gets {ours}. {volume} To copy the znodes, see docs/MIGRATING.md{import}");
+            $"stays ZooKeeper's, and the silo gets {ours}. {volume} To copy the znodes, see "
+            + $"docs/service/from-zookeeper.md{import}");
     }
 
     // ZooKeeper ignores words that it does not know, and always answers srvr.
@@ -225,7 +226,7 @@ internal sealed partial class ZooCfg
 
         Note(
             null,
-            "Options of the JVM (-Dzookeeper.…, -Djute.maxbuffer) and the JAAS file were not read. docs/SETTINGS.md "
-            + "has ZooKeeper's name beside each of ours.");
+            "Options of the JVM (-Dzookeeper.…, -Djute.maxbuffer) and the JAAS file were not read. "
+            + "docs/reference/settings.md has ZooKeeper's name beside each of ours.");
     }
 }

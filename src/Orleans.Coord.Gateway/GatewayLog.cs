@@ -33,7 +33,7 @@ internal static partial class GatewayLog
     [LoggerMessage(
         110, LogLevel.Warning,
         "Refused the client {Client}: {Reason}. It may try again, here or at another server. To allow more, raise the "
-        + "limit (docs/LIMITS.md)")]
+        + "limit (docs/reference/limits.md)")]
     public static partial void Refused(this ILogger logger, IPEndPoint client, string reason);
 
     [LoggerMessage(
@@ -56,7 +56,7 @@ internal static partial class GatewayLog
 
     [LoggerMessage(
         117, LogLevel.Warning,
-        "Closed the client {Client}: {Reason}. Make it request less, or raise the limit (docs/LIMITS.md)")]
+        "Closed the client {Client}: {Reason}. Make it request less, or raise the limit (docs/reference/limits.md)")]
     public static partial void OverLimit(this ILogger logger, IPEndPoint client, string reason);
 
     [LoggerMessage(
@@ -97,7 +97,8 @@ internal static partial class GatewayLog
 
     [LoggerMessage(
         124, LogLevel.Warning,
-        "Refused a request of the client {Client}: {Reason}. Make it request less, or see the limit in docs/LIMITS.md")]
+        "Refused a request of the client {Client}: {Reason}. Make it request less, or see the limit in "
+        + "docs/reference/limits.md")]
     public static partial void RequestRefused(this ILogger logger, IPEndPoint client, string reason);
 
     [LoggerMessage(

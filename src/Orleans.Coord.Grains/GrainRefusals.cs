@@ -83,7 +83,7 @@ public sealed partial class GrainRefusals
 
     [LoggerMessage(
         421, LogLevel.Warning,
-        "Refused an Orleans client: {Reason}. Make it request less, or see the limit in docs/LIMITS.md")]
+        "Refused an Orleans client: {Reason}. Make it request less, or see the limit in docs/reference/limits.md")]
     private static partial void Refused(ILogger logger, string reason);
 
     [LoggerMessage(

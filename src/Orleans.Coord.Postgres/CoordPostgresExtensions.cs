@@ -14,7 +14,7 @@ public static class CoordPostgresExtensions
     /// <summary>
     /// Adds a <see cref="Orleans.Coord.Client.CoordDataSource"/> for locks, leader services, jobs, live configuration
     /// and the dashboard, and a health check. The data are in tables <c>coord_*</c>, which the first start creates.
-    /// The replicas find each other there. See <c>docs/POSTGRES.md</c>.
+    /// The replicas find each other there. See <c>docs/app/production.md</c>.
     /// </summary>
     /// <remarks>
     /// The call only registers services. The database is needed at their first use, or when the host starts. If the

@@ -51,7 +51,7 @@ public sealed class CoordPostgresOptions
     public Action<NpgsqlDataSourceBuilder>? ConfigureDataSource { get; set; }
 
     /// <summary>
-    /// Settings by the names in <c>docs/SETTINGS.md</c>, as <c>AddCoord</c> takes them. For instance,
+    /// Settings by the names in <c>docs/reference/settings.md</c>, as <c>AddCoord</c> takes them. For instance,
     /// <c>["ClientPort"]</c> opens a port for <c>coord</c> and for ZooKeeper clients. They override those in the
     /// section <c>Coord</c> of the configuration.
     /// </summary>

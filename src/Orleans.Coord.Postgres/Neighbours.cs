@@ -101,13 +101,13 @@ internal sealed partial class Neighbours(MembershipTable table, ReplicaPlan plan
 
     /// <summary>Why this silo cannot run beside one that <see cref="IsInTheWay"/>.</summary>
     public string RefusalBeside(SiloRow other) =>
-        $"A replica of '{plan.Name}' runs on {other.Entry.HostName} at {other.Endpoint}, and this one would be at "
+        $"A process of '{plan.Name}' runs on {other.Entry.HostName} at {other.Endpoint}, and this one would be at "
         + $"{plan.Address}, so they cannot reach each other. " + plan switch
         {
             { IsProgram: true } => "Give each silo its address on the network with Coord:SiloAddress.",
-            { GivesWay: true } => "In Development, replicas stay on the loopback. Check that the connection string is "
-                + "not that of production. Give each developer a database or a CoordPostgresOptions.Name. For replicas "
-                + "in several containers, choose another environment, or set CoordPostgresOptions.Address.",
+            { GivesWay: true } => "In Development, processes stay on the loopback. Check that the connection string is "
+                + "not that of production. Give each developer a database or a CoordPostgresOptions.Name. For "
+                + "processes in several containers, choose another environment, or set CoordPostgresOptions.Address.",
             _ => "Stop the one on the loopback, or give it another CoordPostgresOptions.Address or Name.",
         };
 
@@ -145,13 +145,13 @@ internal sealed partial class Neighbours(MembershipTable table, ReplicaPlan plan
 
     [LoggerMessage(
         EventId = 1306,
-        Message = "This replica takes another port, because {Replica} has the same address and port. If the replicas "
+        Message = "This process takes another port, because {Replica} has the same address and port. If they "
             + "should connect directly, give each the address at which the others reach it")]
     private static partial void SharesAddress(ILogger logger, LogLevel level, SiloRow replica);
 
     [LoggerMessage(
         1304, LogLevel.Warning,
-        "This replica takes the place of {Replica}, which runs in Development on another machine's loopback. Its "
+        "This process takes the place of {Replica}, which runs in Development on another machine's loopback. Its "
         + "locks pass on when its session has expired. Give each developer a database or a CoordPostgresOptions.Name")]
     private static partial void Displaces(ILogger logger, SiloRow replica);
 }

@@ -89,12 +89,12 @@ internal sealed record ReplicaPlan(string Name, IPAddress Address, bool IsTempor
         IPAddress.TryParse(text, out IPAddress? address) && !ListenAddress.IsWildcard(address)
             ? address
             : throw new StartupException(
-                $"CoordPostgresOptions.Address is '{text}'; it must be the IP address at which the other replicas "
+                $"CoordPostgresOptions.Address is '{text}'; it must be the IP address at which the other processes "
                 + "reach this one.");
 
     private static int Checked(int port, IPAddress address) =>
         FreePorts.IsFree(port, ListenAddress.ForProtected(address)) ? port : throw new StartupException(
-            $"CoordPostgresOptions.Port is {port}, which is in use or not a port. Give each replica on this machine a "
+            $"CoordPostgresOptions.Port is {port}, which is in use or not a port. Give each process on this machine a "
             + "port of its own, or leave the option out.");
 
     private static EnsembleKey? ParseKey(string? text)

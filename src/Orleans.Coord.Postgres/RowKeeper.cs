@@ -99,7 +99,7 @@ internal sealed partial class RowKeeper(
 
     [LoggerMessage(
         1305, LogLevel.Warning,
-        "This replica cannot join the others until each of them answers it: {Replicas}. Check that all have the "
-        + "same key. In Development, a replica on the loopback has none")]
+        "This process cannot join the others until each of them answers it: {Replicas}. Check that all have the "
+        + "same key. In Development, a process on the loopback has none")]
     private static partial void JoinsSlowly(ILogger logger, string replicas);
 }

@@ -79,7 +79,7 @@ internal static partial class Schemas
 
     [LoggerMessage(
         1310, LogLevel.Error,
-        "This replica uses the tables of Orleans.Coord in the schema '{Own}', and the schema '{Other}' has them too. "
+        "This process uses the tables of Orleans.Coord in the schema '{Own}', and the schema '{Other}' has them too. "
         + "If processes of {Name} use those, each lock can have two holders, and each job runs twice. {Cure}")]
     private static partial void TwoSets(ILogger logger, string own, string other, string name, string cure);
 }

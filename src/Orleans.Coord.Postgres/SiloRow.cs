@@ -45,5 +45,5 @@ internal sealed record SiloRow(MembershipEntry Entry, SiloLabel? Label, DateTime
     public bool IsApartFrom(IPAddress own) =>
         (IPAddress.IsLoopback(own) || IPAddress.IsLoopback(Endpoint.Address)) && !IsHere;
 
-    public override string ToString() => $"the replica on {Entry.HostName} at {Endpoint}";
+    public override string ToString() => $"the process on {Entry.HostName} at {Endpoint}";
 }

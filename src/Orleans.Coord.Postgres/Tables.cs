@@ -204,7 +204,7 @@ internal static partial class Tables
 
     [LoggerMessage(
         1312, LogLevel.Error,
-        "The database offers the tables of Orleans.Coord to the web, and with them the replicas' key. This account "
+        "The database offers the tables of Orleans.Coord to the web, and with them the processes' key. This account "
         + "could not close them. Have their owner run this script:\n\n{Script}")]
     private static partial void Exposed(ILogger logger, string script);
 }

@@ -4,7 +4,7 @@ namespace Orleans.Coord;
 
 /// <summary>
 /// The fixed limits. Limits that operators can change are settings. Each has a <see cref="LimitAttribute"/>, so
-/// that docs/LIMITS.md names it. A part of the system adds its limits in a file of its own.
+/// that docs/reference/limits.md names it. A part of the system adds its limits in a file of its own.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public static partial class CoordLimits

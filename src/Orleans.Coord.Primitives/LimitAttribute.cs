@@ -3,8 +3,8 @@ using System.ComponentModel;
 namespace Orleans.Coord;
 
 /// <summary>
-/// Marks a limit: a constant of <see cref="CoordLimits"/>, or a setting where an operator must choose. docs/LIMITS.md
-/// is made from these marks. The summary of the marked member is the description.
+/// Marks a limit: a constant of <see cref="CoordLimits"/>, or a setting where an operator must choose.
+/// docs/reference/limits.md is made from these marks. The summary of the marked member is the description.
 /// </summary>
 /// <param name="topic">The part of the page.</param>
 /// <param name="unit">The unit, <c>bytes</c> or <c>ms</c>; empty if the summary says it.</param>
@@ -23,7 +23,7 @@ public sealed class LimitAttribute(LimitTopic topic, string unit, string beyond)
     public string Beyond { get; } = beyond;
 }
 
-/// <summary>The parts of docs/LIMITS.md, in order.</summary>
+/// <summary>The parts of docs/reference/limits.md, in order.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public enum LimitTopic
 {

@@ -47,7 +47,7 @@ public sealed class Replica
     private readonly MembershipSteering _membership;
     private readonly Reaping _reaping;
 
-    // Admission, see docs/ADMISSION.md.
+    // Admission, see docs/inside/performance.md.
     private readonly Scheduler _scheduler;
     private readonly WriteWindow _window;
     private readonly ReplyRoom _replies;

@@ -72,8 +72,8 @@ public sealed class CoordClusterOptions
     public IList<string> OtherServiceIds { get; } = [];
 
     /// <summary>
-    /// All other settings of a member, by the names in <c>docs/SETTINGS.md</c>, for instance <c>["AdminPort"]</c>. They
-    /// override the properties.
+    /// All other settings of a member, by the names in <c>docs/reference/settings.md</c>, for instance
+    /// <c>["AdminPort"]</c>. They override the properties.
     /// </summary>
     public IDictionary<string, string?> Settings { get; } =
         new Dictionary<string, string?>(SaslUserNames.Comparer);

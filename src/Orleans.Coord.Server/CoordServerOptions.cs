@@ -40,9 +40,9 @@ public sealed class CoordServerOptions
     public TimeSpan TickTime { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// All other settings, by the names in <c>docs/SETTINGS.md</c>, for instance <c>["ExtendedTypes"] = "true"</c> or
-    /// <c>["ClientTls:Port"] = "2281"</c>. They override the properties. <c>["Cluster"]</c> takes the place of
-    /// <see cref="Members"/> and <see cref="ReplicaId"/>.
+    /// All other settings, by the names in <c>docs/reference/settings.md</c>, for instance
+    /// <c>["ExtendedTypes"] = "true"</c> or <c>["ClientTls:Port"] = "2281"</c>. They override the properties.
+    /// <c>["Cluster"]</c> takes the place of <see cref="Members"/> and <see cref="ReplicaId"/>.
     /// </summary>
     public IDictionary<string, string?> Settings { get; private set; } =
         new Dictionary<string, string?>(SaslUserNames.Comparer);

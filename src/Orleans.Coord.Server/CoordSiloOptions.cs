@@ -9,7 +9,7 @@ public sealed class CoordSiloOptions
     /// <summary>
     /// The name of the grain storage provider that keeps the log. It must be set. Whichever silo owns the log serves
     /// the others, so the silos need no disk, id or further port, and may come and go. See
-    /// <c>docs/GRAIN-STORAGE.md</c>.
+    /// <c>docs/orleans/grain-storage.md</c>.
     /// </summary>
     public string? GrainStorage { get; set; }
 
@@ -30,8 +30,8 @@ public sealed class CoordSiloOptions
     public TimeSpan TickTime { get; set; } = TimeSpan.FromSeconds(2);
 
     /// <summary>
-    /// All other settings, by the names in <c>docs/SETTINGS.md</c>, for instance <c>["MaxTreeBytes"]</c>. They override
-    /// the properties. A setting that has no effect in such a silo is refused.
+    /// All other settings, by the names in <c>docs/reference/settings.md</c>, for instance <c>["MaxTreeBytes"]</c>.
+    /// They override the properties. A setting that has no effect in such a silo is refused.
     /// </summary>
     public IDictionary<string, string?> Settings { get; } =
         new Dictionary<string, string?>(SaslUserNames.Comparer);
@@ -45,7 +45,7 @@ public sealed class CoordSiloOptions
             throw new StartupException(
                 "AddCoord keeps the log in a grain storage, but CoordSiloOptions.GrainStorage is empty. Set it to a "
                 + "provider's name. If your silos have data directories, call UseCoordCluster with KeepClustering "
-                + "instead: it opens those directories. See docs/MODES.md.");
+                + "instead: it opens those directories. See docs/start/ways.md.");
         }
 
         CoordSettings settings = SettingsLoader.Bind(

@@ -57,7 +57,7 @@ internal static partial class PeerLog
     [LoggerMessage(
         218, LogLevel.Information,
         "Member {Peer} at {Host}:{Port} is not in the configuration yet. This member ignores it until a known member "
-        + "vouches for it. If all known members are gone, see Guests in docs/MEMBERSHIP.md")]
+        + "vouches for it. If all known members are gone, see Guests in docs/service/members.md")]
     public static partial void Guest(ILogger logger, ReplicaId peer, string host, int port);
 
     [LoggerMessage(

@@ -10,8 +10,8 @@ internal static class Refusal
     private const string Restore =
         "Do not delete anything. If this silo runs alone, restore the directory from a backup. If other members "
         + "accept writes without it, they have everything. Then keep a copy of this directory, and replace "
-        + "the member with one that has a new id and an empty directory (docs/MEMBERSHIP.md, \"A member's machine or "
-        + "disk is gone\"). If they do not, see \"The quorum is lost\" there. Never start the old id with an empty "
+        + "the member with one that has a new id and an empty directory (docs/service/members.md, \"A member's machine "
+        + "or disk is gone\"). If they do not, see \"The quorum is lost\" there. Never start the old id with an empty "
         + "directory, because the others refuse that for good.";
 
     /// <summary>What an exception says is wrong, without what to do. For damage that needs no action.</summary>

@@ -17,6 +17,6 @@ internal static class ZooKeeperData
         return dataDir is null || DataDirectory.Exists(full) ? null
             : $"The data directory {path} is ZooKeeper's. A silo cannot serve its files, and would begin with an "
                 + $"empty tree. Stop ZooKeeper, run `coord import --from-data {dataDir} --data NEW`, and start the "
-                + "silo with `--data NEW` (docs/MIGRATING.md). ZooKeeper's files are unchanged.";
+                + "silo with `--data NEW` (docs/service/from-zookeeper.md). ZooKeeper's files are unchanged.";
     }
 }

@@ -3,7 +3,7 @@ using Orleans.Coord.Recipes;
 
 namespace Moving;
 
-/// <summary>The examples of docs/GRAIN-STORAGE.md, word for word: they have to compile.</summary>
+/// <summary>The examples of docs/orleans/grain-storage.md, word for word: they have to compile.</summary>
 internal static class DocumentedStore
 {
     public static void AddSilo(WebApplicationBuilder builder)

@@ -1,5 +1,5 @@
-// An application with Orleans' own providers, which follows docs/MOVING-IN.md. Its clustering is the store's, unless it
-// is given `Cluster:Members` without `Cluster:KeepClustering`.
+// An application with Orleans' own providers, which follows docs/orleans/disks.md. Its clustering is the store's,
+// unless it is given `Cluster:Members` without `Cluster:KeepClustering`.
 using System.Net;
 using Moving;
 using Orleans.Configuration;

@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace Orleans.Coord.Architecture.Tests;
 
-/// <summary>The rings of docs/ARCHITECTURE.md, read off the compiled assemblies.</summary>
+/// <summary>The rings of docs/inside/architecture.md, read off the compiled assemblies.</summary>
 public sealed class DependencyRuleTests
 {
     private const string Prefix = "Orleans.Coord.";

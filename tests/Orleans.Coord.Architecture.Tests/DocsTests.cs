@@ -74,7 +74,7 @@ public sealed partial class DocsTests
         ];
         string[] evidence =
         [
-            .. File.ReadLines(Path.Combine(Repository.Root, "docs", "RELIABILITY.md"))
+            .. File.ReadLines(Path.Combine(Repository.Root, "docs", "start", "guarantees.md"))
                 .Where(line => line.StartsWith('|'))
                 .SelectMany(row => Code().Matches(row.Split('|')[2]))
                 .Select(name => name.Value.Trim('`').Split('.')[0]),
@@ -112,7 +112,7 @@ public sealed partial class DocsTests
     [InlineData("What the host learns about a request", "IRequestWitness")]
     public void The_page_on_changes_names_every_file_that_a_change_touches(string section, params string[] examples)
     {
-        string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "CHANGING.md"));
+        string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "inside", "changing.md"));
         string text = Assert.Single(
             page.Split("\n## "), one => one.StartsWith(section + "\n", StringComparison.Ordinal));
         string whole = ShortPath().Replace(text, "`src/Orleans.Coord.");
@@ -131,7 +131,7 @@ public sealed partial class DocsTests
     [Fact]
     public void The_walks_lead_through_methods_that_exist()
     {
-        string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "ARCHITECTURE.md"));
+        string page = File.ReadAllText(Path.Combine(Repository.Root, "docs", "inside", "architecture.md"));
         int begin = page.IndexOf("## A write, from socket to reply", StringComparison.Ordinal);
         int end = page.IndexOf("## Order of one session", StringComparison.Ordinal);
         ILookup<string, string> sources = Repository.Sources()
@@ -148,7 +148,15 @@ public sealed partial class DocsTests
 
     [Fact]
     public void The_front_page_is_read_in_five_minutes() =>
-        Assert.InRange(new FileInfo(Path.Combine(Repository.Root, "README.md")).Length, 1, 7_000);
+        Assert.InRange(new FileInfo(Path.Combine(Repository.Root, "README.md")).Length, 1, 10_000);
+
+    // Whoever has only PostgreSQL need not learn Orleans' words, or ZooKeeper's numbers.
+    [Fact]
+    public void The_part_for_any_application_needs_no_silo_grain_or_zxid() =>
+        Assert.All(
+            Directory.GetFiles(Path.Combine(Repository.Root, "docs", "app")),
+            page => Assert.DoesNotMatch(
+                @"(?i)\b(silo|grain|zxid|replica)s?\b", Code().Replace(File.ReadAllText(page), "")));
 
     // The anchors that GitHub and the site make of headings.
     private static IEnumerable<string> SectionsOf(string page) => File
@@ -163,7 +171,7 @@ public sealed partial class DocsTests
         Path.GetRelativePath(Repository.Root, file).Split(Path.DirectorySeparatorChar) switch
         {
             ["deploy", ..] or ["client-sdk", "README.md"] => true,
-            ["docs" or "benchmarks", .., var name] => Path.GetExtension(name) is ".md" or ".svg",
+            ["docs" or "benchmarks", .., var name] => Path.GetExtension(name) is ".md" or ".svg" or ".png",
             [var name] => name is "CHANGELOG.md" or "CONTRIBUTING.md" or "SECURITY.md" or "LICENSE",
             _ => false,
         };

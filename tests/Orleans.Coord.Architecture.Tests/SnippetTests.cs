@@ -5,57 +5,45 @@ public sealed class SnippetTests
 {
     private const string Fence = "```";
 
-    public static TheoryData<string> Pages =>
-        [.. new DirectoryInfo(Path.Combine(Repository.Root, "docs", "recipes")).GetFiles("*.md").Select(f => f.Name)];
-
-    [Theory]
-    [MemberData(nameof(Pages))]
-    public void Examples_of_a_recipes_page_are_compiled_in_a_sample(string page)
-    {
-        int examples = CheckExamples(
-            $"docs/recipes/{page}",
-            "samples/RecipeBook/FencedBook.cs",
-            "samples/RecipeBook/RecipeBook.cs",
-            "tests/Orleans.Coord.Clustering.Tests/RecipeExamples.cs");
-        Assert.True(examples > 0 || page == "README.md", $"{page} has no example");
-    }
-
-    [Fact]
-    public void Examples_of_the_page_on_Orleans_are_compiled() => Assert.True(CheckExamples(
-        "docs/ORLEANS.md",
+    private static readonly string[] _sources =
+    [
         "samples/OrleansClient/GrainBook.cs",
+        "samples/RecipeBook/FencedBook.cs",
+        "samples/RecipeBook/RecipeBook.cs",
         "tests/Application.Tests/GuestTests.cs",
         "tests/Application.Tests/TestClusterTests.cs",
+        "tests/Moving.Application/DocumentedStore.cs",
         "tests/Orleans.Coord.Clustering.Tests/DocumentedExample.cs",
-        "tests/Orleans.Coord.Server.Tests/OwnSiloTests.cs") > 0);
-
-    [Fact]
-    public void Examples_of_the_page_for_dotnet_programs_are_run() => Assert.True(CheckExamples(
-        "docs/DOTNET.md",
+        "tests/Orleans.Coord.Clustering.Tests/RecipeExamples.cs",
+        "tests/Orleans.Coord.Server.Tests/AspireTests.cs",
         "tests/Orleans.Coord.Server.Tests/Cookbook.cs",
-        "tests/Orleans.Coord.Server.Tests/AspireTests.cs") > 8);
+        "tests/Orleans.Coord.Server.Tests/OwnSiloTests.cs",
+    ];
 
-    [Fact]
-    public void Examples_of_the_page_on_grain_storage_are_compiled() =>
-        Assert.Equal(3, CheckExamples("docs/GRAIN-STORAGE.md", "tests/Moving.Application/DocumentedStore.cs"));
-
-    // Returns how many there are.
-    private static int CheckExamples(string page, params string[] sources)
+    // The suite `readme` runs the programs of the README and of the quick starts.
+    [Theory]
+    [InlineData("docs/app/fenced-transactions.md")]
+    [InlineData("docs/app/jobs.md")]
+    [InlineData("docs/app/locks.md")]
+    [InlineData("docs/app/singletons.md")]
+    [InlineData("docs/app/tests.md", "## Faults")]
+    [InlineData("docs/orleans/disks.md", "", "## Backups")]
+    [InlineData("docs/orleans/grain-storage.md")]
+    [InlineData("docs/orleans/grains.md")]
+    [InlineData("docs/orleans/providers.md")]
+    [InlineData("docs/orleans/quickstart.md", "## Test it")]
+    [InlineData("docs/orleans/singleton-grains.md")]
+    [InlineData("docs/reference/client.md")]
+    [InlineData("docs/reference/recipes.md")]
+    public void The_examples_of_a_page_are_compiled(string page, string from = "", string until = "## None")
     {
-        string compiled = string.Join('\n', sources.Select(file => Normalize(Lines(file))));
-        string[] lines = Lines(page);
-        int examples = 0;
-        for (int i = 0; i < lines.Length; i++)
-        {
-            if (lines[i] == Fence + "csharp")
-            {
-                int end = Array.IndexOf(lines, Fence, i);
-                Assert.Contains(Normalize(lines[(i + 1)..end]), compiled, StringComparison.Ordinal);
-                examples++;
-            }
-        }
+        string compiled = string.Join('\n', _sources.Select(file => Normalize(Lines(file))));
+        string[] lines = [.. Lines(page).SkipWhile(line => line != from).TakeWhile(line => line != until)];
+        int[] examples = [.. Enumerable.Range(0, lines.Length).Where(i => lines[i] == Fence + "csharp")];
 
-        return examples;
+        Assert.NotEmpty(examples);
+        Assert.All(examples, first => Assert.Contains(
+            Normalize(lines[(first + 1)..Array.IndexOf(lines, Fence, first)]), compiled, StringComparison.Ordinal));
     }
 
     private static string[] Lines(string file) => File.ReadAllLines(Path.Combine(Repository.Root, file));

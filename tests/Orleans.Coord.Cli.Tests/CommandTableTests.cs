@@ -42,7 +42,7 @@ public sealed class CommandTableTests
     [Fact]
     public void The_manual_has_a_section_for_every_command()
     {
-        string manual = File.ReadAllText(Path.Combine(Checkout.Root, "docs", "CLI.md"));
+        string manual = File.ReadAllText(Path.Combine(Checkout.Root, "docs", "reference", "commands.md"));
 
         Assert.All(CommandTable.All, command => Assert.Contains($"`{command.Name}`", manual, StringComparison.Ordinal));
         Assert.All(GlobalOptions.All, option => Assert.Contains($"`{option.Name}", manual, StringComparison.Ordinal));

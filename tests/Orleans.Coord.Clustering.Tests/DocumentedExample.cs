@@ -2,7 +2,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Orleans.Coord.Clustering.Tests;
 
-/// <summary>The example of docs/ORLEANS.md, word for word: it has to compile.</summary>
+/// <summary>The example of docs/orleans/providers.md, word for word: it has to compile.</summary>
 internal static class DocumentedExample
 {
     public static void Configure(HostApplicationBuilder builder)

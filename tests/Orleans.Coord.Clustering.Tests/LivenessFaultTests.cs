@@ -5,7 +5,7 @@ using Orleans.Coord.Grains.Clustering;
 namespace Orleans.Coord.Clustering.Tests;
 
 /// <summary>
-/// Runs the table "Who is alive" of docs/ARCHITECTURE.md in virtual time. Each silo has its own
+/// Runs the table "Who is alive" of docs/inside/architecture.md in virtual time. Each silo has its own
 /// <see cref="Liveness"/>. Orleans' probes, the group's leases and the network are a model.
 /// </summary>
 public sealed class LivenessFaultTests
@@ -30,7 +30,7 @@ public sealed class LivenessFaultTests
     {
         string[][] rows =
         [
-            .. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "ARCHITECTURE.md"))
+            .. File.ReadLines(Path.Combine(AppContext.BaseDirectory, "architecture.md"))
                 .SkipWhile(static line => line != "## Who is alive").SkipWhile(static line => line is not ['|', ..])
                 .TakeWhile(static line => line is ['|', ..]).Skip(2)
                 .Select(static line => line.Split('|', StringSplitOptions.TrimEntries)[1..^1]),

@@ -3,7 +3,7 @@ using Orleans.Hosting;
 
 namespace Orleans.Coord.Clustering.Tests.Examples;
 
-// The examples of docs/recipes that need Orleans, word for word. A test compares the two.
+// The examples of the manual that need Orleans, word for word. A test compares the two.
 [GrainType("importer")]
 public sealed class Importer : SingletonGrain<ImportState>
 {

@@ -154,7 +154,7 @@ public sealed class GuestTests(SharedServer shared) : IClassFixture<SharedServer
         // A last flush, while the host's services are disposed, fails and does not hang.
         await Assert.ThrowsAsync<CoordTimeoutException>(() => owner.Lock.AcquireAsync().Soon());
         Assert.All([owner, last], static replica => Assert.StartsWith(
-            "The replicas of Shop keep their data", Assert.Single(replica.Lines).Text, StringComparison.Ordinal));
+            "The processes of Shop keep their data", Assert.Single(replica.Lines).Text, StringComparison.Ordinal));
     }
 
     [PostgresFact]

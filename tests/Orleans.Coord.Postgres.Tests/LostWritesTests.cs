@@ -27,7 +27,7 @@ public sealed class LostWritesTests(SharedServer shared) : IClassFixture<SharedS
         }
 
         await Eventually.TrueAsync(() => Errors(replica).Length > 0, "the loss is logged");
-        Assert.All(Errors(replica), static line => Assert.Contains("The replicas go on", line));
+        Assert.All(Errors(replica), static line => Assert.Contains("The processes go on", line));
     }
 
     [PostgresFact]
@@ -50,7 +50,7 @@ public sealed class LostWritesTests(SharedServer shared) : IClassFixture<SharedS
         await using CoordHandle? freed = await first.Source.CreateLock("/old").TryAcquireAsync().Soon();
         Assert.NotNull(freed);
         await Eventually.TrueAsync(() => Errors(first, second).Length > 0, "the loss is logged");
-        Assert.Contains("The replicas go on", Assert.Single(Errors(first, second)));
+        Assert.Contains("The processes go on", Assert.Single(Errors(first, second)));
     }
 
     [PostgresFact]

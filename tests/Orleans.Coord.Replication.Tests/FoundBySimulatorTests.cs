@@ -2,7 +2,7 @@ using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication.Tests;
 
-/// <summary>What the simulator found in this code (docs/SIMULATOR.md), each in its smallest form.</summary>
+/// <summary>What the simulator found in this code (docs/inside/simulator.md), each in its smallest form.</summary>
 public sealed class FoundBySimulatorTests
 {
     private readonly TestGroup _group = new(3, options: TestSilo.DefaultOptions with { SnapshotLogBytes = 3_000 });

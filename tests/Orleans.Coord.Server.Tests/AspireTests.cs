@@ -139,7 +139,7 @@ public sealed class AspireTests
     }
 }
 
-/// <summary>The examples of docs/DOTNET.md, word for word: they have to compile.</summary>
+/// <summary>The examples of docs/reference/client.md, word for word: they have to compile.</summary>
 internal static class DocumentedAspire
 {
     public static void Build(IDistributedApplicationBuilder builder)

@@ -10,7 +10,7 @@ using Orleans.Coord.RateLimiting;
 
 namespace Orleans.Coord.Server.Tests;
 
-/// <summary>The examples of docs/DOTNET.md, word for word, run.</summary>
+/// <summary>The examples of docs/reference/client.md, word for word, run.</summary>
 public sealed class Cookbook : IAsyncLifetime
 {
     private CoordTestServer _server = null!;

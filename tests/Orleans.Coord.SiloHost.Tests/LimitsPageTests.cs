@@ -8,17 +8,17 @@ using Orleans.Coord.Replication.Grid;
 namespace Orleans.Coord.SiloHost.Tests;
 
 /// <summary>
-/// docs/LIMITS.md says what the code says. It is made from the marks on <see cref="CoordLimits"/> and on the settings;
-/// with COORD_UPDATE_LIMITS=1 it is written anew.
+/// docs/reference/limits.md says what the code says. It is made from the marks on <see cref="CoordLimits"/> and on the
+/// settings; with COORD_UPDATE_LIMITS=1 it is written anew.
 /// </summary>
 public sealed partial class LimitsPageTests
 {
     private const string Intro = """
         # Limits
 
-        Everything has a limit. Names such as `Coord:MaxFrameBytes` are [settings](SETTINGS.md), which you can change.
+        Everything has a limit. Names such as `Coord:MaxFrameBytes` are [settings](settings.md), which you can change.
         All other limits are fixed. The tables show them for a silo with 8 GiB of memory or more. With less, [some
-        shrink](#silos-with-little-memory). [ADMISSION](ADMISSION.md) explains how the limits on load work together.
+        shrink](#silos-with-little-memory). [Under load](../inside/performance.md#under-load), they work together.
 
         This page is generated from the code (`LimitAttribute`). To update it, run
         `COORD_UPDATE_LIMITS=1 dotnet test tests/Orleans.Coord.SiloHost.Tests --filter LimitsPageTests`.
@@ -29,8 +29,9 @@ public sealed partial class LimitsPageTests
 
         ## Namespaces
 
-        A cluster takes {CatalogEditor.MostNamespaces:N0} [namespaces](GRID.md) with {CatalogEditor.MostMembers:N0} \
-        members in all, and a silo {Replication.Grid.Placement.MostOnSilo} members. More are refused.
+        A cluster takes {CatalogEditor.MostNamespaces:N0} [namespaces](../service/namespaces.md) with \
+        {CatalogEditor.MostMembers:N0} members in all, and a silo \
+        {Replication.Grid.Placement.MostOnSilo} members. More are refused.
         Each member has a log of its own, and up to four threads while it is busy. Nothing of that size has been run.
 
         Tenants may come and go without end. This is what stays of deleted namespaces:
@@ -99,7 +100,7 @@ public sealed partial class LimitsPageTests
         [LimitTopic.Disk] = ("Disk and memory", "Room for the log, the snapshots and the tree."),
     };
 
-    private static string PageFile => Path.Combine(Checkout.Root, "docs", "LIMITS.md");
+    private static string PageFile => Path.Combine(Checkout.Root, "docs", "reference", "limits.md");
 
     [Fact]
     public void The_page_says_what_the_code_says()

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 namespace Orleans.Coord.SiloHost.Tests;
 
 /// <summary>
-/// <c>docs/MESSAGES.md</c> is made from the messages in the code:
+/// <c>docs/reference/messages.md</c> is made from the messages in the code:
 /// <c>COORD_UPDATE_MESSAGES=1 dotnet test tests/Orleans.Coord.SiloHost.Tests --filter MessagesPageTests</c>.
 /// </summary>
 public sealed class MessagesPageTests
@@ -36,10 +36,11 @@ public sealed class MessagesPageTests
         var page = new StringBuilder(Head.ReplaceLineEndings("\n"));
         foreach (LoggerMessageAttribute message in Messages().Where(one => one.Level >= LogLevel.Information))
         {
-            page.Append($"| {message.EventId} | {message.Level} | {message.Message} |\n");
+            string text = message.Message.Replace("\n\n", " ", StringComparison.Ordinal);
+            page.Append($"| {message.EventId} | {message.Level} | {text} |\n");
         }
 
-        string path = Path.Combine(Checkout.Root, "docs", "MESSAGES.md");
+        string path = Path.Combine(Checkout.Root, "docs", "reference", "messages.md");
         if (Environment.GetEnvironmentVariable("COORD_UPDATE_MESSAGES") == "1")
         {
             File.WriteAllText(path, page.ToString());

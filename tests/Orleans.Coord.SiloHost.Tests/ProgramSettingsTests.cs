@@ -11,8 +11,8 @@ public sealed class ProgramSettingsTests
     [Fact]
     public void The_page_of_settings_says_what_the_code_says()
     {
-        // Made by: ./coord settings > docs/SETTINGS.md
-        string page = File.ReadAllText(Path.Combine(Checkout.Root, "docs", "SETTINGS.md"));
+        // Made by: ./coord settings > docs/reference/settings.md
+        string page = File.ReadAllText(Path.Combine(Checkout.Root, "docs", "reference", "settings.md"));
 
         Assert.Equal(SettingsPage.Text(), page);
     }

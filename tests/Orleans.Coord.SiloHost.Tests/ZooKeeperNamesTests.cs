@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 namespace Orleans.Coord.SiloHost.Tests;
 
 /// <summary>
-/// MONITORING.md accounts for each metric of ZooKeeper 3.9: either a silo has it, or the page says why not. The names
+/// monitoring.md accounts for each metric of ZooKeeper 3.9: either a silo has it, or the page says why not. The names
 /// are those that ZooKeeper's sources register, in <c>zookeeper-3.9-metrics.txt</c>.
 /// </summary>
 public sealed class ZooKeeperNamesTests
@@ -14,7 +14,7 @@ public sealed class ZooKeeperNamesTests
         string root = Checkout.Root;
         string[] names = File.ReadAllLines(
             Path.Combine(root, "tests", "Orleans.Coord.SiloHost.Tests", "zookeeper-3.9-metrics.txt"));
-        string page = File.ReadAllText(Path.Combine(root, "docs", "MONITORING.md"));
+        string page = File.ReadAllText(Path.Combine(root, "docs", "service", "monitoring.md"));
         Regex[] explained =
         [
             .. page.Split('\n').Where(static row => row.Count(static c => c == '|') == 4 && row.Contains('`'))

@@ -131,9 +131,14 @@ class Sample(Process):
     environment = {}
 
     def __init__(self, name, *arguments, command=None, folder=NO_SETTINGS, environment=None):
-        command = command or [*self.dotnet, self.programs.get(name) or servers.program_of(f"samples/{name}")]
+        command = command or [*self.dotnet, self.programs.get(name) or self.program_of(name)]
         super().__init__(*command, *arguments, folder=folder,
                          environment={"DOTNET_gcServer": "0", **self.environment, **(environment or {})})
+
+    @staticmethod
+    def program_of(name: str):
+        is_sample = (servers.REPOSITORY / "samples" / name / f"{name}.csproj").exists()
+        return servers.program_of(f"{'samples' if is_sample else 'tests'}/{name}")
 
 
 class Answering(Process):

@@ -15,7 +15,7 @@ from lab import postgres, servers, suite, tools
 from lab.zkwire import HOST
 
 AZURITE = "azurite@3.38.0"
-# What docs/GRAIN-STORAGE.md adds to the connection string for PostgreSQL.
+# What docs/orleans/grain-storage.md adds to the connection string for PostgreSQL.
 SAFE = "Application Name=coord;No Reset On Close=true;Connection Lifetime=5"
 # Holds for a row in the format of feature level 15.
 PACKED = """position('{"Bytes":"T1JESAIA'::bytea IN PayloadBinary) = 1"""

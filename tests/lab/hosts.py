@@ -20,7 +20,7 @@ NAMES = "abcdef"
 LIST = "a.example,b.example,c.example"
 PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net11.0/Orleans.Coord.SiloHost.dll"
 CLI = servers.program_of("tools/Orleans.Coord.Cli")
-SAMPLE = servers.program_of("samples/OwnCluster")
+SAMPLE = servers.program_of("tests/OwnCluster")
 CONTAINED = ["unshare", "--net", "--mount", "--propagation=private"]
 AWAY = (OSError, AssertionError, zkwire.Disconnected, zkwire.SessionRefused)
 INSIDE = "COORD_TEST_OWN_NETWORK"

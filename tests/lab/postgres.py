@@ -20,7 +20,7 @@ class Postgres:
 
     # Where its folder is made, by default among the temporary files.
     parent: str | None = None
-    # As docs/POSTGRES.md recommends.
+    # As docs/app/production.md recommends.
     tuning = "-c backend_flush_after=256kB -c wal_init_zero=off"
 
     def __enter__(self):

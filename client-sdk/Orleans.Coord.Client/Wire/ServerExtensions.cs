@@ -4,7 +4,7 @@ using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Client;
 
-/// <summary>What a server can do beyond ZooKeeper's protocol (docs/EXTENSIONS.md).</summary>
+/// <summary>What a server can do beyond ZooKeeper's protocol (docs/reference/protocol.md).</summary>
 [Flags]
 internal enum ServerExtensions
 {

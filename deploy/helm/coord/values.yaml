@@ -28,7 +28,7 @@ certificates:
 clientCertificates:
   secret: ""
 
-# Other settings, with the names from docs/SETTINGS.md: `TickTimeMs: 1000`, `ClientTls:Port: 2281`.
+# Other settings, with the names from docs/reference/settings.md: `TickTimeMs: 1000`, `ClientTls:Port: 2281`.
 # With `AdminTls: true` alone, the admin port shows the certificate of `certificates`.
 #
 # Without `clientCertificates`, one of these must say who is served:
@@ -39,8 +39,8 @@ clientCertificates:
 # `AdminLogin: true` and `FourLetterWords: srvr`. Istio's 127.0.0.6 counts as another machine.
 settings: {}
 
-# Backups (docs/BACKUP.md). For a bucket, put `Backup:To: s3://BUCKET/PREFIX` into `settings`, and give the silos either
-# keys or a role (`serviceAccount`). For a folder, name a volume.
+# Backups (docs/service/backup.md). For a bucket, put `Backup:To: s3://BUCKET/PREFIX` into `settings`, and give the
+# silos either keys or a role (`serviceAccount`). For a folder, name a volume.
 backup:
   # A secret whose keys become variables: AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY, AWS_REGION.
   credentialsSecret: ""
@@ -60,7 +60,7 @@ storage:
   # By default the cluster's storage class. The log needs a disk with fast syncs.
   className: ""
 
-# The default limits follow the limit on memory (docs/LIMITS.md). 2Gi allow 5,000 connections to each silo.
+# The default limits follow the limit on memory (docs/reference/limits.md). 2Gi allow 5,000 connections to each silo.
 resources:
   requests: {cpu: 500m, memory: 512Mi}
   limits: {memory: 2Gi}
@@ -71,8 +71,8 @@ nodeSelector: {}
 tolerations: []
 podAnnotations: {}
 
-# Ports for Coord's namespaces (docs/GRID.md), in the Service and the network policy: `{first: 2200, last: 2219}`.
-# Only ZooKeeper clients need them. .NET, grains and `coord` name a namespace on port 2181.
+# Ports for Coord's namespaces (docs/service/namespaces.md), in the Service and the network policy:
+# `{first: 2200, last: 2219}`. Only ZooKeeper clients need them. .NET, grains and `coord` name a namespace on port 2181.
 namespacePorts: {}
 
 networkPolicy:

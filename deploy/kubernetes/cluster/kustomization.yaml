@@ -1,4 +1,5 @@
-# Three Orleans silos. Before: kubectl create namespace coord, and the secret coord-certificates (docs/DEPLOYMENT.md).
+# Three Orleans silos. Before: kubectl create namespace coord, and the secret coord-certificates
+# (docs/service/deployment.md).
 # Say where clients without a login may come from. `any` is safe only if your cluster enforces network.yaml:
 #   kubectl -n coord create configmap coord-settings --from-literal=Coord__AllowAnonymous=10.0.1.0/24
 # Then: kubectl apply -k deploy/kubernetes/cluster -n coord

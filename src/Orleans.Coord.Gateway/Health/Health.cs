@@ -194,7 +194,7 @@ internal sealed partial class Health(string? state, IReadOnlyDictionary<string, 
 
     private Found[] IdsShort() => If(Of("coord_ids_left") < FewIds, Warning(
         $"{Of("coord_ids_left")} ids are left for new members, and each replaced member uses one",
-        "docs/MEMBERSHIP.md, \"Ids\", says what to do before they run out."));
+        "docs/service/members.md, \"Ids\", says what to do before they run out."));
 
     private IEnumerable<Found> Certificates() =>
         from use in Labels("coord_certificate_end")

@@ -31,7 +31,7 @@ internal sealed partial class Health
             is { } names
             ? [Warning(
                 $"{names} fewer than {FewIds} ids left for new members, and cannot heal without one",
-                "docs/MEMBERSHIP.md, \"Ids\", says what to do before they run out.")]
+                "docs/service/members.md, \"Ids\", says what to do before they run out.")]
             : [];
 
     private string? NamespacesIn(int wanted) => Subject(Labels("coord_namespace_state", wanted));

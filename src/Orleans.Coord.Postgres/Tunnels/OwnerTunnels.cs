@@ -41,7 +41,7 @@ internal sealed class OwnerTunnels : IAsyncDisposable
     public async Task<IPEndPoint> FindOwnerAsync() =>
         await ApplicationStore.FindOwnerAsync(new RecordTable(_database, _cluster), _cluster) is { } owner
             ? owner.Endpoint
-            : throw new IOException($"No replica of '{_cluster}' runs. The commands need one.");
+            : throw new IOException($"No process of '{_cluster}' runs. The commands need one.");
 
     /// <summary>Opens a tunnel that speaks ZooKeeper's protocol.</summary>
     /// <exception cref="IOException">No owner takes it.</exception>

@@ -226,13 +226,13 @@ internal sealed partial class SiloTunnels : IDetour, IDisposable
 
     [LoggerMessage(
         1301, LogLevel.Information,
-        "This replica cannot connect to the one at {Endpoint}, so they talk through the database. A direct connection "
+        "This process cannot connect to the one at {Endpoint}, so they talk through the database. A direct connection "
         + "to that port would be faster")]
     private static partial void UsesDatabase(ILogger logger, IPEndPoint endpoint);
 
     [LoggerMessage(
         1311, LogLevel.Error,
-        "This replica cannot connect to the one at {Endpoint}. If that one runs, open its port, or let them talk "
+        "This process cannot connect to the one at {Endpoint}. If that one runs, open its port, or let them talk "
         + "through the database. For that, have the owner of the tables run this script:\n\n{Script}")]
     private static partial void NeedsTable(ILogger logger, IPEndPoint endpoint, string script);
 

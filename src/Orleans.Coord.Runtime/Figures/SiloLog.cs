@@ -231,7 +231,7 @@ internal static partial class SiloLog
     public static partial void Removed(ILogger logger);
 
     [LoggerMessage(
-        414, LogLevel.Information, "Metrics, probes and admin commands are at {Address} (docs/MONITORING.md)")]
+        414, LogLevel.Information, "Metrics, probes and admin commands are at {Address} (docs/service/monitoring.md)")]
     public static partial void ForOperators(ILogger logger, string address);
 
     [LoggerMessage(

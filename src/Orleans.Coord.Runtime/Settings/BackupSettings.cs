@@ -9,7 +9,7 @@ internal sealed record BackupSettings
     [Setting(
         "Where to store backups: an existing folder that all members share, or `s3://BUCKET/PREFIX` in the ways that "
         + "take `Backup:S3Endpoint`. Must be the same on all members, and different for each ensemble. By default "
-        + "there are no backups; see `docs/BACKUP.md`",
+        + "there are no backups; see `docs/service/backup.md`",
         Ways = Ways.Disks)]
     public string To { get; init; } = "";
 

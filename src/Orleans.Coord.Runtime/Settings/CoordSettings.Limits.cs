@@ -88,7 +88,7 @@ internal sealed partial record CoordSettings
 
     [Setting(
         "The memory that the silo plans with. The default of `MaxTreeBytes` follows it, and below 6 GiB [other "
-        + "limits](LIMITS.md#silos-with-little-memory) do too. 0 means all that .NET may use: three quarters of a "
+        + "limits](limits.md#silos-with-little-memory) do too. 0 means all that .NET may use: three quarters of a "
         + "container's limit, or the machine's memory. A higher value has no effect. Set it if the silo shares that "
         + "memory with other programs",
         Min = 0, Max = 1L << 44, Unit = "bytes")]

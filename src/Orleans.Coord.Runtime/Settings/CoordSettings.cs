@@ -4,8 +4,8 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Runtime;
 
 /// <summary>
-/// The settings of section <c>Coord</c>. <see cref="SettingsLoader"/> reads them, and <c>docs/SETTINGS.md</c> lists
-/// them. They never change: what follows from them goes into a copy.
+/// The settings of section <c>Coord</c>. <see cref="SettingsLoader"/> reads them, and
+/// <c>docs/reference/settings.md</c> lists them. They never change: what follows from them goes into a copy.
 /// </summary>
 internal sealed partial record CoordSettings
 {
@@ -23,8 +23,8 @@ internal sealed partial record CoordSettings
 
     [Setting(
         "For tests: the data may be lost. Without this, a member refuses a new `DataDirectory` that "
-        + "[will not last](STORAGE.md), and a silo refuses a store that says that it does not persist, such as "
-        + "PostgreSQL with `fsync = off`")]
+        + "[will not last](../service/storage.md), and a silo refuses a store that says that it does not persist, such "
+        + "as PostgreSQL with `fsync = off`")]
     public bool TemporaryData { get; init; }
 
     [Setting(
@@ -104,8 +104,8 @@ internal sealed partial record CoordSettings
     public long DiskReserveBytes { get; init; } = 64L << 20;
 
     [Setting(
-        "The highest feature level that this silo supports, 13 or more; see `docs/UPGRADING.md`. 0 means the newest "
-        + "that it knows",
+        "The highest feature level that this silo supports, 13 or more; see `docs/service/upgrades.md`. 0 means the "
+        + "newest that it knows",
         Min = 0, Max = FeatureLevels.LogGaps)]
     public int FeatureLevel { get; init; }
 

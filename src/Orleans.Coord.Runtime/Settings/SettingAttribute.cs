@@ -5,7 +5,7 @@ namespace Orleans.Coord.Runtime;
 
 /// <summary>
 /// Declares a setting once: its description for the operator, and the values that it accepts. Binding, checks and
-/// <c>docs/SETTINGS.md</c> all use it.
+/// <c>docs/reference/settings.md</c> all use it.
 /// </summary>
 /// <param name="meaning">What the setting does, in Markdown, without the last full stop.</param>
 [AttributeUsage(AttributeTargets.Property)]

@@ -1,7 +1,8 @@
 namespace Orleans.Coord.Runtime;
 
 /// <summary>
-/// The defaults that depend on how a silo runs. The silo takes them from here, and so does <c>docs/SETTINGS.md</c>.
+/// The defaults that depend on how a silo runs. The silo takes them from here, and so does
+/// <c>docs/reference/settings.md</c>.
 /// </summary>
 internal static class SettingDefaults
 {

@@ -71,9 +71,9 @@ internal sealed partial class GuestSilo : IHostedLifecycleService, ISessionOwner
 
     /// <summary>Why <see cref="Owner"/> is null.</summary>
     public string WhyAbsent =>
-        _failure.Task.IsCompleted ? $"This replica has no locks until it is restarted: {_failure.Task.Result.Message}"
-        : Running is { } silo ? OrleansOf(silo).Refusal ?? "This replica is joining the others again."
-        : "This replica has not joined the others yet.";
+        _failure.Task.IsCompleted ? $"This process has no locks until it is restarted: {_failure.Task.Result.Message}"
+        : Running is { } silo ? OrleansOf(silo).Refusal ?? "This process is joining the others again."
+        : "This process has not joined the others yet.";
 
     private SiloComposition? Running =>
         Volatile.Read(ref _start) is { IsCompletedSuccessfully: true } start ? start.Result : null;
@@ -292,6 +292,6 @@ internal sealed partial class GuestSilo : IHostedLifecycleService, ISessionOwner
 
     [LoggerMessage(
         1300, LogLevel.Information,
-        "The replicas of {Name} keep their data in the database {Database}. The others reach this one at {Endpoint}")]
+        "The processes of {Name} keep their data in the database {Database}. The others reach this one at {Endpoint}")]
     private static partial void Starts(ILogger logger, string name, string database, IPEndPoint endpoint);
 }

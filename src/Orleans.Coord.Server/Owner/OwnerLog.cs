@@ -70,7 +70,7 @@ internal static partial class OwnerLog
     [LoggerMessage(
         1453, LogLevel.Error,
         "The database has lost writes that it had confirmed: it was restored, copied or emptied, or a standby has "
-        + "taken over without them. The replicas go on from what it has now. All locks are free, and fencing tokens "
+        + "taken over without them. The processes go on from what it has now. All locks are free, and fencing tokens "
         + "still rise. Leases and the records of jobs have gone back with it, so a job may run again")]
     public static partial void GoesOn(ILogger logger);
 }

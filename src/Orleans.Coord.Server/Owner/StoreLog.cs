@@ -156,7 +156,7 @@ internal sealed partial class StoreLog(SiloDescription description, SiloOrleans 
 
     [LoggerMessage(
         1307, LogLevel.Error,
-        "This replica has stopped following the log's owner, and joins the others anew. Please report this with the "
+        "This silo has stopped following the log's owner, and joins the others anew. Please report this with the "
         + "exception")]
     private static partial void BeginsAnew(ILogger logger, Exception error);
 }

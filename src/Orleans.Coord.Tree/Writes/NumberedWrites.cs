@@ -3,8 +3,8 @@ using Orleans.Coord.Jute;
 namespace Orleans.Coord.Tree;
 
 /// <summary>
-/// Numbered writes, which run once however often a client sends them (docs/EXTENSIONS.md). The session keeps the
-/// answers.
+/// Numbered writes, which run once however often a client sends them (docs/reference/protocol.md). The session keeps
+/// the answers.
 /// </summary>
 internal sealed class NumberedWrites(TreeCore core, WriteRequests requests)
 {

@@ -2,7 +2,7 @@ using Orleans.Coord.Jute;
 
 namespace Orleans.Coord.Replication.Tests;
 
-/// <summary>The promise of docs/ADMISSION.md at one member with little room for replies.</summary>
+/// <summary>The promise of docs/inside/performance.md at one member with little room for replies.</summary>
 public sealed class ReplyBudgetTests
 {
     private const int Limit = 4 << 20;

@@ -55,7 +55,7 @@ public sealed class EnsembleFiguresTests
             .OrderBy(one => one.Name.StartsWith("coord_", StringComparison.Ordinal))
             .ThenBy(one => one.Name, StringComparer.Ordinal)
             .Select(one => $"| `{one.Name}` | {one.Type} | {one.Help} |\n");
-        string path = Path.Combine(Checkout.Root, "docs", "MONITORING.md");
+        string path = Path.Combine(Checkout.Root, "docs", "service", "monitoring.md");
         string page = await File.ReadAllTextAsync(path);
         int begin = page.IndexOf(Begin, StringComparison.Ordinal) + Begin.Length;
         string made = page[..begin] + "| Name | Type | What it is |\n|---|---|---|\n" + string.Concat(rows)

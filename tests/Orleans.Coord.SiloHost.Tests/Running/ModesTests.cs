@@ -12,7 +12,7 @@ using Orleans.Storage;
 
 namespace Orleans.Coord.SiloHost.Tests.Running;
 
-/// <summary>Each way of <c>docs/MODES.md</c> starts, takes writes, and has what that page says.</summary>
+/// <summary>Each way of <c>docs/start/ways.md</c> starts, takes writes, and has what that page says.</summary>
 public sealed class ModesTests : IAsyncLifetime
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("coord-modes-").FullName;

@@ -80,7 +80,7 @@ public sealed class NamespaceTests : IAsyncLifetime
             found.Add(string.Join(' ', (await client.GetChildrenAsync("/")).Names.Except(["zookeeper"]).Order()));
         }
 
-        // By the rule in docs/GRID.md, worked out with another program.
+        // By the rule in docs/service/namespaces.md, worked out with another program.
         Assert.Equal(["a b c", "d e", "grüße"], found);
     }
 

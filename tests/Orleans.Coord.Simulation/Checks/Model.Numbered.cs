@@ -4,8 +4,8 @@ using Orleans.Coord.Tree;
 namespace Orleans.Coord.Simulation;
 
 /// <content>
-/// Numbered writes, by the rules of docs/EXTENSIONS.md: where each has run is known for ever, and only the answers
-/// within the session's window may be repeated.
+/// Numbered writes, by the rules of docs/reference/protocol.md: where each has run is known for ever, and only the
+/// answers within the session's window may be repeated.
 /// </content>
 internal sealed partial class Model
 {

@@ -3,8 +3,8 @@ using Orleans.Coord.Jute;
 namespace Orleans.Coord.Simulation;
 
 /// <summary>
-/// How a client follows changes since a zxid (docs/EXTENSIONS.md). It keeps how far it is over reconnects to other
-/// members, and over the loss of its session too.
+/// How a client follows changes since a zxid (docs/reference/protocol.md). It keeps how far it is over reconnects to
+/// other members, and over the loss of its session too.
 /// </summary>
 internal sealed class ClientChanges
 {

@@ -4,9 +4,9 @@ using Orleans.Coord.Jute;
 namespace Orleans.Coord.Simulation;
 
 /// <summary>
-/// A client's numbered writes (docs/EXTENSIONS.md). It sends what has no answer yet again on each new connection, with
-/// its number. It also asks for what it knows: results that are kept or dropped, numbers that it passed over, and what
-/// must be refused.
+/// A client's numbered writes (docs/reference/protocol.md). It sends what has no answer yet again on each new
+/// connection, with its number. It also asks for what it knows: results that are kept or dropped, numbers that it
+/// passed over, and what must be refused.
 /// </summary>
 internal sealed class ClientNumbers
 {

@@ -32,7 +32,9 @@ internal sealed class ClientWork(SimClient client, ClientRegisters registers)
         }
     }
 
-    /// <summary>Linearizable reads in one request (docs/EXTENSIONS.md), of clients that do without sync.</summary>
+    /// <summary>
+    /// Linearizable reads in one request (docs/reference/protocol.md), of clients that do without sync.
+    /// </summary>
     public void ReadLinearizably()
     {
         if (!client.Linearizes || !client.Extras.OneIn(4))

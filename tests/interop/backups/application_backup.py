@@ -1,4 +1,4 @@
-"""The steps of docs/BACKUP.md for an application with `UseCoordCluster`."""
+"""The steps of docs/orleans/disks.md for an application with `UseCoordCluster`."""
 
 import contextlib
 import re

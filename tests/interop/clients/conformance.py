@@ -20,13 +20,13 @@ SUITES = [
 
 HERE = pathlib.Path(__file__).resolve().parent / "conform"
 CASES, DIFFERENCES = HERE / "cases", HERE / "differences.txt"
-DIVERGENCE = servers.REPOSITORY / "docs" / "DIVERGENCE.md"
+DIVERGENCE = servers.REPOSITORY / "docs/reference/differences.md"
 AT_ONCE = 12
 EXISTS = -110
 # How many znodes for cases there are, however many cases: one case counts them.
 ROOTS = 1000
-# Cases that hold only for a server without members, and the row of docs/DIVERGENCE.md that says what an ensemble does.
-# A follower's `dump`, and an ensemble's /zookeeper/config, are ZooKeeper's own too.
+# Cases that hold only for a server without members, and the row of docs/reference/differences.md that says what an
+# ensemble does. A follower's `dump`, and an ensemble's /zookeeper/config, are ZooKeeper's own too.
 NOT_OF_AN_ENSEMBLE = {
     "ping: its xid": "a heartbeat is answered after the requests before it", "word: dump": None, "the root": None}
 
@@ -219,7 +219,7 @@ def intended(case, kind, differences):
 
 
 def check_differences(report, files, differences):
-    """Every difference must be one, and have its row in DIVERGENCE.md."""
+    """Every difference must be one, and have its row in differences.md."""
     rows = DIVERGENCE.read_text()
     listed = collections.Counter((d.case, d.step) for d in differences)
     for case in (case for cases in files.values() for case in cases):
@@ -230,7 +230,7 @@ def check_differences(report, files, differences):
     wrong += sorted({f"no row: {row}" for row in needed if f"\n| {row} |" not in rows})
     titles = [case.title for cases in files.values() for case in cases]
     wrong += sorted({f"twice: {title}" for title in titles if titles.count(title) > 1})
-    report.add("FAIL" if wrong else "PASS", "the table of differences fits the cases and docs/DIVERGENCE.md",
+    report.add("FAIL" if wrong else "PASS", "the table of differences fits the cases and docs/reference/differences.md",
                "; ".join(wrong) or f"{len(differences)} steps, {len({d.row for d in differences})} rows")
 
 

@@ -15,11 +15,11 @@ SUITES = [suite.Suite("samples", part="clients", minutes=20)]
 
 
 def test_history(group):
-    """LockWorkers on an ensemble: holders frozen, leaders killed; no late write gets in, by token or by guard"""
+    """Workers lock on an ensemble: holders frozen, leaders killed; no late write gets in, by token or by guard"""
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder) / "store"
         address = ",".join(f"127.0.0.1:{port}" for port in group.ports)
-        workers = [Sample("LockWorkers", address, f"w{i}", file, 50) for i in range(4)]
+        workers = [Sample("Workers", "lock", address, f"w{i}", file, 50) for i in range(4)]
         try:
             for worker in workers:
                 worker.await_line("wrote")

@@ -71,7 +71,7 @@ def test_program():
 
 def test_application():
     """UseCoordCluster: the singleton's silo is killed, another counts on, and a namespace takes writes"""
-    servers.build(servers.program_of(f"samples/{duties.SAMPLE}"))
+    servers.build(servers.program_of(f"tests/{duties.SAMPLE}"))
     with duties.Duties() as cluster:
         cluster.heal()
         namespace = Namespace(f"{zkwire.HOST}:{cluster.ports[0]}", cluster.key)

@@ -1,4 +1,4 @@
-"""Three silo processes run a singleton, a job of one second and a lease (samples/ClusterDuties) through faults."""
+"""Three silo processes run a singleton, a job of one second and a lease (tests/ClusterDuties) through faults."""
 
 import sys
 
@@ -13,7 +13,7 @@ def main():
     parser.add_argument("--rounds", type=int, default=20)
     options = parser.parse_args()
     report = suite.Report("duties")
-    servers.build(servers.program_of(f"samples/{SAMPLE}"))
+    servers.build(servers.program_of(f"tests/{SAMPLE}"))
     suite.run_tests(report, options.match, [test_faults], options.rounds)
     return report.finish()
 

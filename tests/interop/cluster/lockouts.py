@@ -23,7 +23,7 @@ SUITES = [suite.Suite("lockouts", part="cluster", minutes=40, long_options=["--r
 NEEDS = ["iproute2", "nftables"]
 
 SILO_PORT = 11111
-DUTIES = servers.program_of("samples/ClusterDuties")
+DUTIES = servers.program_of("tests/ClusterDuties")
 
 
 def inside(machine, *command, text=None):

@@ -1,7 +1,7 @@
 """A cluster without a database, on machines that are network namespaces: `coord up --cluster` and `UseCoordCluster`.
 
 A writer runs beside each fault, and nothing that was acknowledged may be lost. The suite also follows the procedures of
-docs/MEMBERSHIP.md on each host, and tries the mistakes that an operator makes.
+docs/service/members.md on each host, and tries the mistakes that an operator makes.
 """
 
 import contextlib
@@ -125,7 +125,7 @@ def test_application():
 
 
 def follow_the_page(kind):
-    page = (servers.REPOSITORY / "docs/MEMBERSHIP.md").read_text()
+    page = (servers.REPOSITORY / "docs/service/members.md").read_text()
 
     def member(line):
         assert f"coord member {line}" in page, line
@@ -170,12 +170,12 @@ def follow_the_page(kind):
 
 
 def test_page_with_cluster():
-    """the procedures of MEMBERSHIP.md work with Cluster"""
+    """the procedures of members.md work with Cluster"""
     follow_the_page(Program)
 
 
 def test_page_with_members():
-    """the procedures of MEMBERSHIP.md work with Members"""
+    """the procedures of members.md work with Members"""
     follow_the_page(Standalone)
 
 

@@ -99,7 +99,7 @@ def test_nobody_answers() -> None:
 
 def test_application() -> None:
     """UseCoordCluster: two members are wiped in turn, and the singleton counts on without a token going back"""
-    servers.build(servers.program_of(f"samples/{duties.SAMPLE}"))
+    servers.build(servers.program_of(f"tests/{duties.SAMPLE}"))
     with duties.Duties() as cluster:
         cluster.heal()
         for _ in range(2):

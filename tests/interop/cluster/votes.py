@@ -1,4 +1,4 @@
-"""An application's silos (samples/OwnCluster) lose their quorum for a while, and no healthy one ends afterwards."""
+"""An application's silos (tests/OwnCluster) lose their quorum for a while, and no healthy one ends afterwards."""
 
 import re
 import signal
@@ -72,7 +72,7 @@ def test_further_silos():
 def main():
     options = suite.arguments(__doc__).parse_args()
     report = suite.Report("votes")
-    servers.build(servers.program_of(f"samples/{SAMPLE}"))
+    servers.build(servers.program_of(f"tests/{SAMPLE}"))
     suite.run_tests(report, options.match, [test_members, test_further_silos])
     return report.finish()
 

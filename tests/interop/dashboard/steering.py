@@ -1,4 +1,4 @@
-"""An operator sees and steers the locks and jobs of samples/OrderShop, whose log is in Redis."""
+"""An operator sees and steers the locks and jobs of samples/OrderShop."""
 
 import concurrent.futures
 import contextlib
@@ -12,7 +12,7 @@ import urllib.error
 import urllib.request
 from pathlib import Path
 
-from lab import cli, databases, monitoring, postgres, servers, suite, zkwire
+from lab import cli, monitoring, postgres, servers, suite, zkwire
 from lab.applications import Sample
 from lab.browser import Browser
 from lab.scenarios import dashboard
@@ -20,7 +20,7 @@ from lab.scenarios.dashboard import click, press, sees, show
 from lab.zkwire import HOST
 
 SUITES = [suite.Suite("steering", part="operations", minutes=20)]
-NEEDS = ["chromium", "postgresql", "prometheus", "python3-kazoo", "redis-server"]
+NEEDS = ["chromium", "postgresql", "prometheus", "python3-kazoo"]
 
 PASSWORD = "of the support staff"
 CONFLICT = 5
@@ -29,14 +29,13 @@ CONFLICT = 5
 class Shop(Sample):
     """One process of the sample, with `coord` at its client port."""
 
-    def __init__(self, redis, database, folder, *arguments):
-        self.redis, self.database = redis, database
+    def __init__(self, database, folder, *arguments):
+        self.database = database
         self.admin_port, client_port = servers.free_port(), servers.free_port()
         self.url, self.address = f"http://{HOST}:{self.admin_port}", f"{HOST}:{client_port}"
         super().__init__(
-            "OrderShop", f"password={PASSWORD}", f"redis={redis.connection}", f"urls={self.url}",
-            f"port={servers.free_port()}", f"clientPort={client_port}", f"db={database.connection_string()}",
-            *arguments, folder=folder,
+            "OrderShop", f"password={PASSWORD}", f"urls={self.url}", f"clientPort={client_port}",
+            f"db={database.connection_string()}", *arguments, folder=folder,
             # The keys of its cookies go there.
             environment={"HOME": str(folder)})
         self.coord = cli.Coord(self)
@@ -78,12 +77,11 @@ def shops(*arguments):
     """A shop for each list of arguments. The first owns the log, and runs the jobs."""
     servers.build(servers.program_of("samples/OrderShop"))
     with contextlib.ExitStack() as ends:
-        redis = ends.enter_context(databases.Redis())
         database = ends.enter_context(postgres.Postgres())
         folder = Path(ends.enter_context(tempfile.TemporaryDirectory(prefix="shop-")))
         started = []
         for own in arguments:
-            started.append(ends.enter_context(Shop(redis, database, folder, *own)))
+            started.append(ends.enter_context(Shop(database, folder, *own)))
             started[-1].await_hosts(len(started))
         yield folder, *started
 
@@ -187,7 +185,11 @@ def test_silence():
                 dashboard.is_warned(page, view)
             dashboard.recovers(page, view)
         show(page, "#overview", "Round trip")
-        with dashboard.frozen(int(re.search(r"process_id:(\d+)", shop.redis.ask("INFO", "server"))[1])):
+        with contextlib.ExitStack() as frozen:
+            server = int((shop.database.folder / "data/postmaster.pid").read_text().split()[0])
+            frozen.enter_context(dashboard.frozen(server))
+            for backend in Path(f"/proc/{server}/task/{server}/children").read_text().split():
+                frozen.enter_context(dashboard.frozen(int(backend)))
             dashboard.is_warned(page, "a frozen store")
         dashboard.recovers(page, "the store")
         shop.stop()

@@ -178,7 +178,7 @@ def test_admin_tls_values():
 
 @contextlib.contextmanager
 def site():
-    """Three nodes with the image and certificates of docs/DEPLOYMENT.md."""
+    """Three nodes with the image and certificates of docs/service/deployment.md."""
     # `./coord cert` runs where no package feed can be reached.
     servers.build(servers.program_of("tools/Orleans.Coord.Cli"))
     with three_nodes() as made, tempfile.TemporaryDirectory() as folder:

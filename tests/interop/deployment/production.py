@@ -86,8 +86,8 @@ def journal(machine):
 
 
 def settings(machine, members, **more):
-    """The settings of docs/DEPLOYMENT.md for one machine."""
-    page = (servers.REPOSITORY / "docs/DEPLOYMENT.md").read_text()
+    """The settings of docs/service/deployment.md for one machine."""
+    page = (servers.REPOSITORY / "docs/service/deployment.md").read_text()
     told = json.loads(re.search("```json\n(.*?)```", page, re.DOTALL)[1].replace("a.example", machine.name))
     told["Coord"].update(Cluster=",".join(f"{number}={member.name}" for number, member in members.items()), **more)
     told["Coord"]["Backup"] = {"To": BACKUP, "IntervalMs": 500}
@@ -198,7 +198,7 @@ def test_majority_lost(site):
     first, second, survivor = site.group
     first.cut_power()
     second.cut_power()
-    # What happened, as docs/MONITORING.md finds it out; and a look at the tree, which needs no quorum.
+    # What happened, as docs/service/monitoring.md finds it out; and a look at the tree, which needs no quorum.
     suite.eventually(lambda: "[304]" in survivor.shell("journalctl -u coord --since -1h -p warning"),
                      "the log to tell of the lost quorum", DEADLINE)
     said = survivor.shell(r"journalctl -u coord --since -1h --grep '\[3[0-9][0-9]\]'")

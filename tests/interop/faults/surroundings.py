@@ -16,7 +16,7 @@ SUITES = [suite.Suite("surroundings", part="faults", minutes=30)]
 NEEDS = ["curl"]
 
 PROGRAM = servers.REPOSITORY / "silo-host/bin/Release/net11.0/Orleans.Coord.SiloHost.dll"
-APPLICATION = servers.program_of("samples/OwnCluster")
+APPLICATION = servers.program_of("tests/OwnCluster")
 ROOM = [f"--set=Coord:NamespaceMemoryBytes={1 << 30}"]
 IN_SHOP = ("--namespace", "shop")
 
@@ -110,7 +110,7 @@ def test_disk_snapshots(site):
     said = site.coord("status", codes=(1, 3))
     assert "--accept-rollback" in said and "Start the members" not in said and "whether it runs" not in said, said
 
-    manual = (servers.REPOSITORY / "docs/MEMBERSHIP.md").read_text()
+    manual = (servers.REPOSITORY / "docs/service/members.md").read_text()
     command = re.search(r"coord (recover --accept-rollback --data) DATA --yes", manual)[1].split()
     a, b, c = site.hosts
     assert "in use" in a.coord(*command, a.data, "--yes", codes=(1,))
@@ -337,7 +337,7 @@ def test_probes(site):
 
 def test_new_key(site):
     """the key is replaced as the manual says: no write is lost, namespaces go on, and the old key opens nothing"""
-    manual = (servers.REPOSITORY / "docs/SECURITY.md").read_text().partition("### Replace the key")[2]
+    manual = (servers.REPOSITORY / "docs/service/security.md").read_text().partition("### Replace the key")[2]
     site.start(lambda host: ROOM)
     make_shop(site)
     site.coord("create", "/kept", "yes")

@@ -1,4 +1,4 @@
-"""The promise of docs/ADMISSION.md: clients that read their replies may be slowed, but are never disconnected.
+"""The promise of docs/inside/performance.md: clients that read their replies may be slowed, but are never disconnected.
 
 Pipelines, herds, bursts of events and floods meet silos with the heap of a 512 MiB container, and default limits. They
 run as the attacks of hostile.py do: beside a client that must keep its session, and without an election.

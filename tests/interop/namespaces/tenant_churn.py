@@ -19,7 +19,7 @@ from lab.scenarios import tenants
 SUITES = [suite.Suite("tenant-churn", part="cluster", minutes=60)]
 
 HOLDER = servers.program_of("tests/Orleans.Coord.Holder")
-# docs/LIMITS.md states these.
+# docs/reference/limits.md states these.
 KEPT_IDS, CATALOG_BYTES, MORE_THREADS, MORE_HEAP_BYTES = 1000, 20_000, 30, 16 << 20
 SESSION_MS = 8000
 

@@ -18,7 +18,7 @@ NEEDS = ["prometheus", "openssl"]
 
 # The metrics and tags of applications, which no silo has. The manual lists them, with dots.
 OF_APPLICATIONS = {name.replace(".", "_") for name in
-                   re.findall(r"`(coord\.[a-z_.]+)`", (servers.REPOSITORY / "docs/MONITORING.md").read_text())}
+                   re.findall(r"`(coord\.[a-z_.]+)`", (servers.REPOSITORY / "docs/reference/client.md").read_text())}
 # There only with a snapshot, with TLS, or with the replicas in a database.
 SOMETIMES = {"coord_snapshot_age_seconds", "coord_certificate_expiry_timestamp_seconds", "coord_storage_answering"}
 # What boards and alerts that are made for ZooKeeper ask for.

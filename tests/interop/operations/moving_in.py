@@ -1,5 +1,5 @@
-"""Follows docs/MOVING-IN.md: three silos go from Orleans' clustering in Redis or PostgreSQL to `UseCoordCluster`, and
-back."""
+"""Follows docs/orleans/disks.md: three silos go from Orleans' clustering in Redis or PostgreSQL to `UseCoordCluster`,
+and back."""
 
 import re
 import signal
@@ -50,7 +50,7 @@ def move(*stores):
 
 def test_page():
     """the program that moves has the lines of the page"""
-    page = (servers.REPOSITORY / "docs/MOVING-IN.md").read_text()
+    page = (servers.REPOSITORY / "docs/orleans/disks.md").read_text().partition("## From another clustering")[2]
     program = (PROGRAM.parents[3] / "Program.cs").read_text()
     lines = "".join(re.findall(r"```csharp\n(.*?)```", page, re.DOTALL)).splitlines()
     assert lines and all(line.partition("//")[0].strip() in program for line in lines), lines

@@ -50,7 +50,7 @@ def test_links():
             if not target.is_file() or place and target in pages and place not in pages[target].names:
                 dead.append(f"{file.relative_to(SITE)}: {link}")
     assert not dead, "\n".join(sorted(dead))
-    assert {"index.html", "docs/QUICKSTART.html", "api/Orleans.Coord.Client.CoordClient.html"} <= {
+    assert {"index.html", "docs/start/ways.html", "api/Orleans.Coord.Client.CoordClient.html"} <= {
         str(file.relative_to(SITE)) for file in pages}
     return f"{checked} links on {len(pages)} pages"
 
@@ -59,7 +59,7 @@ def test_contents():
     """every page is in the table of contents"""
     docs = servers.REPOSITORY / "docs"
     contents = (docs / "site/docs/toc.yml").read_text().splitlines()
-    pages = [file.relative_to(docs) for folder in (docs, docs / "recipes") for file in folder.glob("*.md")]
+    pages = [file.relative_to(docs) for file in docs.glob("*/*.md") if file.parent.name != "site"]
     missing = [str(page) for page in pages if not any(line.endswith(f"href: {page}") for line in contents)]
     assert pages and not missing, missing
 
@@ -67,7 +67,8 @@ def test_contents():
 def test_search():
     """the search finds settings, messages and the API"""
     index = json.loads((SITE / "index.json").read_text())
-    for word, page in (("ElectionTimeoutMs", "docs/SETTINGS.html"), ("listening", "docs/MESSAGES.html"),
+    for word, page in (("ElectionTimeoutMs", "docs/reference/settings.html"),
+                       ("listening", "docs/reference/messages.html"),
                        ("AcquireAsync", "api/Orleans.Coord.Recipes.CoordLock.html")):
         assert word.lower() in json.dumps(index[page]).lower(), f"{word} is not found on {page}"
 

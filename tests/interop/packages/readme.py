@@ -1,6 +1,7 @@
-"""Follows the README word for word, in a new home folder, and takes its program to three hosts and an empty database.
+"""Follows the README and each quick start word for word, in a new home folder. The application with PostgreSQL also
+goes to three hosts and an empty database.
 
-The hosts are network namespaces, so the program has its default ports, and no setting but its connection string.
+The hosts are network namespaces, so the programs have their default ports, and no setting that the pages do not name.
 """
 
 import contextlib
@@ -13,13 +14,20 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from lab import postgres, servers, sites, suite
+from lab import applications, postgres, servers, sites, suite
 
 SUITES = [suite.Suite("readme", part="packages", minutes=30, alone="long")]
 NEEDS = ["iproute2", "nftables", "postgresql"]
 
-README = (servers.REPOSITORY / "README.md").read_text()
-PROGRAM, INSTALL, RUN = re.findall(r"^```\w*\n(.*?)^```", README, re.DOTALL | re.MULTILINE)[:3]
+
+def blocks(page):
+    return re.findall(r"^```\w*\n(.*?)^```", (servers.REPOSITORY / page).read_text(), re.DOTALL | re.MULTILINE)
+
+
+README = blocks("README.md")
+INSTALL, PROGRAM, RUN = blocks("docs/app/quickstart.md")
+# The first lines of each page that uses packages.
+PACKAGES = INSTALL.splitlines()[:2]
 
 
 class Database(postgres.Postgres):
@@ -34,6 +42,8 @@ class Database(postgres.Postgres):
         self._run("pg_ctl", "start", "--wait", f"--log={self.folder}/log",
                   f"--options=-k {self.folder} -c listen_addresses=*")
         self.query("CREATE USER postgres SUPERUSER")
+        self.query("CREATE USER shop PASSWORD 'secret'")
+        self.query("CREATE DATABASE shop OWNER shop")
 
     def query(self, text):
         self._desk.run(postgres.PROGRAMS / "psql", "--host=localhost", "--username=coord", f"--command={text}",
@@ -64,6 +74,15 @@ class Reader:
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
         assert done.returncode == 0, f"{line}\n{done.stdout[-3000:]}"
 
+    def make(self, name, lines, program):
+        """Types a page's lines, of which those in PACKAGES are done already, and builds its program."""
+        for line in lines.splitlines():
+            if line not in PACKAGES:
+                self.type(line)
+        (self.home / name / "Program.cs").write_text(program)
+        # The hosts have no way to a feed.
+        self.type(f"dotnet build ~/{name}")
+
 
 @contextlib.contextmanager
 def installed(packs):
@@ -71,9 +90,9 @@ def installed(packs):
         raise unittest.SkipTest(reason)
     with sites.Site(["true"]) as site, Database(site.desk) as database, tempfile.TemporaryDirectory() as home:
         site.database, site.reader = database, Reader(Path(home))
-        for line in INSTALL.splitlines()[0 if packs else 1:]:
+        for line in PACKAGES[0 if packs else 1:]:
             site.reader.type(line)
-        (site.reader.home / "Shop/Program.cs").write_text(PROGRAM)
+        site.reader.make("Shop", INSTALL, PROGRAM)
         site.reader.type("dotnet publish ~/Shop -o ~/published")
         try:
             yield site
@@ -99,8 +118,105 @@ def said(hosts, pattern):
     return [found for host in hosts for found in re.findall(pattern, host.said())]
 
 
+class Terminal(applications.Process):
+    """A line that keeps running on a host, until Ctrl-C."""
+
+    def __init__(self, site, host, line):
+        variables = [] if line.startswith("./coord") else site.reader.variables
+        super().__init__("nsenter", f"--target={host.pid}", "--net", "--uts", "--mount", f"--wd={host.folder}",
+                         "env", *variables, "bash", "-c", f"exec {line}")
+
+    def __exit__(self, *_):
+        # A kill would leave the children of `dotnet run` and `coord up --nodes` behind.
+        if self.runs:
+            self.signal(signal.SIGTERM)
+            self.await_end()
+
+
+def with_coord(host):
+    """Gives the host's folder a `./coord`, so that the data are not written into the checkout."""
+    script = host.folder / "coord"
+    script.write_text(f'#!/bin/sh\nexec "{servers.REPOSITORY}/coord" "$@"\n')
+    script.chmod(0o755)
+    # The hosts have no way to a feed, so the program is built here.
+    for command in ("key", "ls"):
+        subprocess.run([script, command, "--help"], check=True, stdout=subprocess.DEVNULL)
+    return host
+
+
+def test_first_program(site):
+    """the README's first program has a znode, a lock, an election and a watch"""
+    commands, program, install = README[:3]
+    site.reader.make("First", install, program)
+    host = with_coord(site.hosts[0])
+    run = "dotnet run --project $HOME/First"
+    with Terminal(site, host, commands.splitlines()[0]) as silo:
+        silo.await_line("^ready 127.0.0.1:2181")
+        with Terminal(site, host, run) as first:
+            first.await_line("^the leader sees hello")
+            with Terminal(site, host, run) as second:
+                second.await_line("^locked, with fencing token")
+                host.run("./coord", "set", "/greeting", "bye")
+                first.await_line("^the leader sees bye")
+                assert not second.says("leader"), second.lines
+                first.signal(signal.SIGTERM)
+                second.await_line("^the leader sees bye")
+        silo.stop()
+
+
+def test_fenced_job(site):
+    """the README's second program writes its reports in fenced transactions"""
+    site.reader.make("Reports", INSTALL.replace("Shop", "Reports"), README[-1])
+    site.database.query("CREATE DATABASE reports OWNER shop")
+    run = RUN.replace("Shop", "Reports").replace("Database=shop", "Database=reports")
+    with Terminal(site, site.desk, run) as shop:
+        count = (postgres.PROGRAMS / "psql", "--host=localhost", "--username=coord", "--tuples-only",
+                 "--command=SELECT count(*) > 1 FROM report", "reports")
+        suite.eventually(lambda: site.desk.run(*count, codes=None).strip() == "t", "two reports")
+        shop.stop()
+
+
+def test_service(site):
+    """the service's quick start passes a lock on, and outlives a killed silo"""
+    up, look, install, program, run, three, kill = blocks("docs/service/quickstart.md")
+    site.reader.make("Locker", install, program)
+    host = with_coord(site.hosts[1])
+    with Terminal(site, host, up) as silo:
+        silo.await_line("^ready 127.0.0.1:2181")
+        assert "world" in host.run("bash", "-ec", look)
+        with Terminal(site, host, run) as first:
+            first.await_line("^held")
+            with Terminal(site, host, run) as second:
+                suite.eventually(lambda: host.run("./coord", "locks").count("Locker on") == 2, "the second to wait")
+                assert not second.says("held"), second.lines
+                first.tell("")
+                second.await_line("^held")
+                second.tell("")
+        silo.stop()
+    with Terminal(site, host, three) as silos:
+        silos.await_line("^ready .*2183")
+        assert host.run("bash", "-ec", kill).split()[-1] == "again"
+        silos.stop()
+
+
+def test_orleans(site):
+    """the quick start with Orleans keeps its znode and its singleton's state across a restart"""
+    install, program, run = blocks("docs/orleans/quickstart.md")[:3]
+    host = site.hosts[2]
+    site.reader.make("Silo", install, program)
+    counts = []
+    for version in (1, 2):
+        with Terminal(site, host, run) as silo:
+            silo.await_line("^count")
+            silo.await_line("Now listening")
+            assert get(host, "/hello") == f"version {version}"
+            silo.stop()
+        counts += [int(line.split()[1]) for line in silo.lines if line.startswith("count ")]
+    assert counts == sorted(set(counts)), counts
+
+
 def test_development(site):
-    """the README's lines give a lock, a job, a singleton and the dashboard, and a second replica needs no setting"""
+    """the quick start gives a lock, a job, a singleton and the dashboard, and a second process needs no setting"""
     desk = site.desk
     second = RUN.replace("5001", "5002").replace("dotnet run", "dotnet run --no-build")
     # `dotnet run` passes SIGTERM on to the program.
@@ -139,10 +255,10 @@ def test_production(site):
         tokens.extend(pay(host) for host in hosts)
         suite.eventually(lambda: len(said(site.hosts, "report for")) > reports, "a further report")
 
-    site.database.query("CREATE DATABASE shop")
+    site.database.query("CREATE DATABASE live")
     tokens = []
     for host in site.hosts:
-        start(site, host, "shop")
+        start(site, host, "live")
     go_on(site.hosts)
     suite.eventually(imports, "the singleton")
     assert len(imports()) == 1 and "Development" in get(site.hosts[0], "/coord/")
@@ -155,7 +271,7 @@ def test_production(site):
     go_on(others)
     for host in others:
         host.down()
-        start(site, host, "shop")
+        start(site, host, "live")
         go_on(others)
     suite.eventually(lambda: len(imports()) > 2, "the singleton to outlive the deployment")
 
@@ -169,20 +285,16 @@ def test_production(site):
 
 
 def test_firewall(site):
-    """if a firewall blocks the port, both replicas name the other's address, and the start goes on when it opens"""
+    """if a firewall blocks the port, the processes talk through the database, and say so"""
     a, b, _ = site.hosts
     site.database.query("CREATE DATABASE walled")
     start(site, a, "walled")
-    pay(a)
+    first = pay(a)
     a.run("nft", "-f", "-", text="table inet wall { chain input { type filter hook input priority 0; "
                                  f"ip saddr {b.address} drop; }}; }}\n")
     start(site, b, "walled")
-    for one, other in ((a, b), (b, a)):
-        warning = f"cannot connect to the replica on {other.name} at {other.address}:11111"
-        suite.eventually(lambda: warning in one.said(), f"{one.name} to name {other.name}")
-    # After three missed probes, Orleans votes against a silo.
-    suite.eventually(lambda: "consecutive failed probes is 6" in a.said(), "a to miss b for long")
-    pay(a)
+    assert pay(b) > first
+    suite.eventually(lambda: said([a, b], "so they talk through the database"), "one of them to say so")
     a.run("nft", "delete", "table", "inet", "wall")
     pay(b)
 

@@ -137,7 +137,7 @@ def printed(silo, word):
 @suite.long_only
 def test_applications(_):
     """an application's singleton and job go on where they had stopped"""
-    servers.build(servers.program_of(f"samples/{duties.SAMPLE}"))
+    servers.build(servers.program_of(f"tests/{duties.SAMPLE}"))
     opened = []
     for release, data, _ in stored("application"):
         last = json.loads((data.parent / "duties.json").read_text())
@@ -153,7 +153,7 @@ def test_applications(_):
 @suite.long_only
 def test_paused_jobs(_):
     """a job that was paused stays paused, keeps its history, and goes on when it is resumed"""
-    servers.build(servers.program_of(f"samples/{duties.SAMPLE}"))
+    servers.build(servers.program_of(f"tests/{duties.SAMPLE}"))
     opened = []
     for release, part, _ in stored("paused"):
         last = json.loads((part / "duties.json").read_text())
@@ -469,7 +469,7 @@ def record(name, checkout):
         return checkout / path.relative_to(servers.REPOSITORY)
 
     program = ["dotnet", str(checkout / "silo-host/bin/Release/net11.0/Orleans.Coord.SiloHost.dll")]
-    sample = built(servers.program_of(f"samples/{duties.SAMPLE}"))
+    sample = built(servers.program_of(f"tests/{duties.SAMPLE}"))
     store_cluster.PROGRAM = built(store_cluster.PROGRAM)
     with tempfile.TemporaryDirectory() as temporary:
         folder = Path(temporary)

@@ -97,9 +97,9 @@ class Mixed(duties.Duties):
 
 def test_upgrade():
     """silos are exchanged one by one, also a canary that goes back, and in the end the work is even"""
-    sample = f"samples/{duties.SAMPLE}"
+    sample = f"tests/{duties.SAMPLE}"
     servers.build(servers.program_of(sample))
-    old = compile_with(releases.program_of(releases.PREVIOUS, sample, duties.SAMPLE)[1], "previous")
+    old = compile_with(releases.program_of(releases.PREVIOUS, duties.RELEASED, duties.SAMPLE)[1], "previous")
     new = compile_with(servers.program_of(sample), "current")
     with Mixed(old) as cluster:
         cluster.heal()

@@ -24,7 +24,7 @@ def begin(group, program):
 
 
 def exchange(group, silo, program):
-    """Stops a member in an orderly way and starts it with another program, as in docs/UPGRADING.md."""
+    """Stops a member in an orderly way and starts it with another program, as in docs/service/upgrades.md."""
     code = silo.stop()
     assert code == 0, f"silo {silo.number} ended with code {code}\n{silo.state()}"
     silo.program = program
@@ -122,8 +122,8 @@ def test_namespaces():
 
 def test_application():
     """an application's silos are exchanged one by one: its singleton and its job go on, and repeat nothing"""
-    servers.build(servers.program_of(f"samples/{duties.SAMPLE}"))
-    applications.Sample.programs = {duties.SAMPLE: program_of(PREVIOUS, f"samples/{duties.SAMPLE}", duties.SAMPLE)[1]}
+    servers.build(servers.program_of(f"tests/{duties.SAMPLE}"))
+    applications.Sample.programs = {duties.SAMPLE: program_of(PREVIOUS, duties.RELEASED, duties.SAMPLE)[1]}
     with duties.Duties() as cluster:
         cluster.heal()
         cluster.next_to("tick")

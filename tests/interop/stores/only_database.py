@@ -99,7 +99,7 @@ def test_closed() -> None:
         second.stop()
         assert not replicas.complaints(), replicas.complaints()
         assert all(sum(bool(re.search(THROUGH_DATABASE, line)) for line in one.lines) <= 1 for one in (first, second))
-        assert "No replica of 'Postgres.Application' runs" in coord(database.connection, "locks", code=3)
+        assert "No process of 'Postgres.Application' runs" in coord(database.connection, "locks", code=3)
 
 
 @suite.long_only

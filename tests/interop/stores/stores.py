@@ -380,6 +380,12 @@ def test_redis_sample(lab):
     test_store_cluster(lab.store)
 
 
+@only_on("postgres")
+def test_postgres_sample(lab):
+    """samples/StoreCluster does the same with its log in PostgreSQL, through Orleans' ADO.NET provider"""
+    test_store_cluster(lab.clustering, f"db={lab.store.connection}")
+
+
 def refusal(cluster, pattern, **arguments):
     """Starts a silo, which must say why it cannot use the store, and must not serve."""
     silo = cluster.start(**arguments)

@@ -4,7 +4,7 @@ import collections
 
 from lab.conform.language import split_line
 
-# The row is the first column of its line in docs/DIVERGENCE.md.
+# The row is the first column of its line in docs/reference/differences.md.
 Difference = collections.namedtuple("Difference", "row case step ours")
 
 

@@ -1,4 +1,4 @@
-"""Three silos of samples/ClusterDuties, their faults, and the check of what they have done."""
+"""Three silos of tests/ClusterDuties, their faults, and the check of what they have done."""
 
 import contextlib
 import re
@@ -8,6 +8,8 @@ import subprocess
 from lab import applications, zkwire
 
 SAMPLE = "ClusterDuties"
+# Where release 0.6.0 has the program.
+RELEASED = f"samples/{SAMPLE}"
 LEASE_MS = 10_000
 AWAKE_SECONDS = 3
 

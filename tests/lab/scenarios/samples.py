@@ -11,26 +11,35 @@ from pathlib import Path
 from lab import applications, postgres, servers, suite, zkwire
 from lab.applications import Sample
 
-SAMPLES = ("FencedSql", "LeaderWorker", "LiveConfiguration", "LockWorkers", "OrleansClient", "WorkQueue")
+SAMPLES = ("OrleansClient", "Workers")
+# Release 0.6.0 has a sample of its own for each command of Workers.
+FORMER = {"config": "LiveConfiguration", "lead": "LeaderWorker", "lock": "LockWorkers", "queue": "WorkQueue",
+          "sql": "FencedSql"}
+
+
+def worker(command, *arguments):
+    if FORMER[command] in Sample.programs:
+        return Sample(FORMER[command], *arguments)
+    return Sample("Workers", command, *arguments)
 
 
 def test_leader(address):
-    """LeaderWorker: one leads; after kill -9 the other takes over, after Ctrl-C at once"""
-    with Sample("LeaderWorker", address, "ann") as ann:
+    """Workers lead: one leads; after kill -9 the other takes over, after Ctrl-C at once"""
+    with worker("lead", address, "ann") as ann:
         ann.await_line("ann: leads")
-        with Sample("LeaderWorker", address, "bob") as bob:
+        with worker("lead", address, "bob") as bob:
             bob.await_line("bob: stands")
             assert not any("leads" in line for line in bob.lines)
             ann.signal(signal.SIGKILL)
             bob.await_line("bob: leads")
-            with Sample("LeaderWorker", address, "cid") as cid:
+            with worker("lead", address, "cid") as cid:
                 cid.await_line("cid: stands")
                 bob.stop()
                 cid.await_line("cid: leads")
 
 
 def test_live_configuration(address):
-    """LiveConfiguration: a written znode is in the next answer, and the health check is healthy"""
+    """Workers config: a written znode is in the next answer, and the health check is healthy"""
     port = servers.free_port()
 
     def get(path):
@@ -43,7 +52,7 @@ def test_live_configuration(address):
     client = zkwire.Client(int(address.rsplit(":", 1)[1]))
     for path in ("/samples", "/samples/config", "/samples/config/Greeting"):
         client.call(zkwire.create(path, b"hello from a znode"))
-    with Sample("LiveConfiguration", "--urls", f"http://127.0.0.1:{port}", f"--Coord:ConnectionString={address}"):
+    with worker("config", "--urls", f"http://127.0.0.1:{port}", f"--Coord:ConnectionString={address}"):
         suite.eventually(lambda: get("/") == "hello from a znode", "the first value")
         client.must(zkwire.put("/samples/config/Greeting", b"changed"))
         suite.eventually(lambda: get("/") == "changed", "the changed value")
@@ -52,11 +61,11 @@ def test_live_configuration(address):
 
 
 def test_frozen_holder(address):
-    """LockWorkers: a holder that was frozen comes too late, and its write is refused by its token"""
+    """Workers lock: a holder that was frozen comes too late, and its write is refused by its token"""
     with tempfile.TemporaryDirectory() as folder:
         file = Path(folder) / "store"
-        with Sample("LockWorkers", address, "ann", file, 300) as ann, \
-                Sample("LockWorkers", address, "bob", file, 300) as bob:
+        with worker("lock", address, "ann", file, 300) as ann, \
+                worker("lock", address, "bob", file, 300) as bob:
             bob.await_line("wrote")
             ann.await_line("wrote")
             held = ann.await_line("holds the lock", len(ann.lines))
@@ -69,8 +78,8 @@ def test_frozen_holder(address):
 
 
 def test_sql(address):
-    """FencedSql: SQLite refuses the old holder's token, and takes the new one's"""
-    with Sample("FencedSql", address) as sample:
+    """Workers sql: SQLite refuses the old holder's token, and takes the new one's"""
+    with worker("sql", address) as sample:
         sample.await_line(r"^ann, token \d+: REFUSED$")
         sample.await_line(r"^bob, token \d+: wrote 125$")
         sample.await_line("^the balance is 125$")
@@ -78,13 +87,13 @@ def test_sql(address):
 
 
 def test_queue(address):
-    """WorkQueue: every job is done once, although one of three consumers is killed at its work"""
+    """Workers queue: every job is done once, although one of three consumers is killed at its work"""
     jobs = 40
-    with Sample("WorkQueue", address, "produce", jobs) as producer:
+    with worker("queue", address, "produce", jobs) as producer:
         assert producer.process.wait(zkwire.DEADLINE) == 0, producer.lines
     client = zkwire.Client(int(address.rsplit(":", 1)[1]))
-    with Sample("WorkQueue", address, "consume", "a") as a, Sample("WorkQueue", address, "consume", "b") as b, \
-            Sample("WorkQueue", address, "consume", "c"):
+    with worker("queue", address, "consume", "a") as a, worker("queue", address, "consume", "b") as b, \
+            worker("queue", address, "consume", "c"):
         a.await_line("a: job")
         a.signal(signal.SIGKILL)
         b.await_line("b: job")
@@ -108,12 +117,12 @@ def check_tokens(file):
     return written
 
 
-def test_store_cluster(redis):
+def test_store_cluster(redis, *arguments):
     """StoreCluster: a silo keeps its lock when the owner is killed, and the count goes on after all stopped"""
     def start(name):
         return applications.Sample(
             "StoreCluster", f"name={name}", f"redis={redis.connection}", f"address={zkwire.HOST}",
-            f"port={ports[name]}", f"urls=http://{zkwire.HOST}:{servers.free_port()}")
+            f"port={ports[name]}", f"urls=http://{zkwire.HOST}:{servers.free_port()}", *arguments)
 
     def counts(*silos):
         return [int(found[1]) for silo in silos for line in silo.lines if (found := re.match(r"count (\d+)", line))]

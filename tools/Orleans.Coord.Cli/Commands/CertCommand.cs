@@ -72,8 +72,8 @@ internal sealed class CertCommand()
             + $"{Path.Combine(folder, "ca-key.pem")} can make more certificates: keep it away from servers.");
         context.Note(context.Get(_client)
             ? $"Use one like this: coord --ca {ca} --cert {folder}/NAME.pem --key {folder}/NAME-key.pem"
-            : "These are for silos: settings ClientTls and PeerTls (docs/DEPLOYMENT.md). Their owners can read and "
-                + "change everything. For applications and people, add --client.");
+            : "These are for silos: settings ClientTls and PeerTls (docs/service/deployment.md). Their owners can "
+                + "read and change everything. For applications and people, add --client.");
         return Task.FromResult(ExitCode.Ok);
     }
 

@@ -1,6 +1,8 @@
 namespace Orleans.Coord.Cli;
 
-/// <summary>What the exit code tells a script. docs/CLI.md documents these numbers: they do not change.</summary>
+/// <summary>
+/// What the exit code tells a script. docs/reference/commands.md documents these numbers: they do not change.
+/// </summary>
 internal static class ExitCode
 {
     /// <summary>The command succeeded.</summary>

@@ -19,7 +19,7 @@ internal static class ClusterData
         if (IsWithin(link ?? context.Link, path))
         {
             context.Warn($"{path} is part of the cluster's own data, such as its silos, its grains' states, its "
-                + "namespaces or its quotas. See docs/STORAGE.md.");
+                + "namespaces or its quotas. See docs/service/storage.md.");
         }
     }
 

@@ -1,5 +1,5 @@
 {{- if and (eq .Values.host "standalone") (ne (int .Values.replicas) (int .Values.voters)) }}
-{{- fail "With host=standalone every silo votes: give replicas and voters the same value. To add silos later, see docs/MEMBERSHIP.md." }}
+{{- fail "With host=standalone every silo votes: give replicas and voters the same value. To add silos later, see docs/service/members.md." }}
 {{- end }}
 {{- if and (eq (int .Values.voters) 1) (gt (int .Values.replicas) 1) }}
 {{- fail "With voters=1 there can be only one silo: if it lost its volume, it would begin a second tree beside the others. Set voters=3 and at least three replicas. A release that has begun with voters=1 keeps its data: after the upgrade, delete its first pod, so that it restarts with the new list." }}
@@ -27,7 +27,7 @@
 {{- $voters := .value | default "" | splitList "," | len }}
 {{- $mayGrow := and (eq $voters 1) (eq .name "Coord__Cluster") }}
 {{- if and $host (or (ne $host $.Values.host) (and (not $mayGrow) (ne $voters (int $.Values.voters)))) }}
-{{- fail (printf "This ensemble began with host=%s and voters=%d. Keep both values. To change its voters, see docs/MEMBERSHIP.md." $host $voters) }}
+{{- fail (printf "This ensemble began with host=%s and voters=%d. Keep both values. To change its voters, see docs/service/members.md." $host $voters) }}
 {{- end }}
 {{- end }}
 {{- if and (lt (int $.Values.replicas) (int .spec.replicas)) (not $.Values.confirmScaleDown) }}

@@ -299,7 +299,7 @@ internal sealed partial class ReplicaPump(
             Fail(new StorageException(
                 $"Member {accuser} has seen newer data of this member, so {directory.Path} is an old copy. Put the "
                 + "newest directory back, or mount it. If there is none, or if this one is the newest, see "
-                + "docs/MEMBERSHIP.md, \"Wrong directories and old copies\"."));
+                + "docs/service/members.md, \"Wrong directories and old copies\"."));
         }
     });
 

@@ -56,7 +56,7 @@ internal sealed partial class OrleansEnd(ILoggerFactory loggers, bool hasDisk) :
 
     [LoggerMessage(
         1302, LogLevel.Warning,
-        "This replica has lost its place among the others: {Reason} It joins them again, and keeps its locks if its "
+        "This process has lost its place among the others: {Reason} It joins them again, and keeps its locks if its "
         + "session lasts until then. If this happens again, check for long pauses of the process, and its network")]
     private static partial void RejoinsStore(ILogger logger, string reason);
 }

@@ -144,7 +144,9 @@ internal sealed partial class Joiner(
 
         if ((FreshId(used) ?? newest.NextReturn) is not { } fresh)
         {
-            Tell("all 255 ids were used, and they return only from feature level 14 on; see docs/MEMBERSHIP.md", Waits);
+            Tell(
+                "all 255 ids were used, and they return only from feature level 14 on; see docs/service/members.md",
+                Waits);
             return null;
         }
 

@@ -105,7 +105,7 @@ class Revived(Ensemble):
     def __init__(self, settings=(), host=None):
         self.silos = servers.silos(MEMBERS, [*settings, *([f"Coord:Host={host}"] if host else [])])
         self.ports = [silo.port for silo in self.silos]
-        self.log = self.silos[0].log
+        self.folder, self.log = self.silos[0].folder, self.silos[0].log
 
     def __enter__(self):
         with contextlib.ExitStack() as self._ends:

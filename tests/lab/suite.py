@@ -114,8 +114,9 @@ def chosen(tests, long):
 
 
 def tests_of(module, long=True):
-    """The module's test functions, in the order they were written."""
-    found = [value for name, value in vars(module).items() if name.startswith("test_") and inspect.isfunction(value)]
+    """The module's test functions, in the order they were written. Those that it imports are not among them."""
+    found = [value for name, value in vars(module).items()
+             if name.startswith("test_") and inspect.isfunction(value) and value.__module__ == module.__name__]
     return sorted(chosen(found, long), key=lambda test: test.__code__.co_firstlineno)
 
 

@@ -51,6 +51,14 @@ public sealed class JobPlanTests
     }
 
     [Fact]
+    public void A_job_that_has_run_today_and_is_moved_later_runs_once_tomorrow()
+    {
+        JobSchedule old = Schedule("0 13 * * *");
+        JobState state = Run(old, old.Adopt(null, At("12:00")), At("13:00"));
+        Assert.Equal(At("14:00").AddDays(1), Schedule("0 14 * * *").Adopt(state, At("15:00"), At("15:00")).Next);
+    }
+
+    [Fact]
     public void Withdrawing_a_run_by_hand_twice_leaves_a_request_from_code()
     {
         var order = new JobOrder("ann", At("12:00"));

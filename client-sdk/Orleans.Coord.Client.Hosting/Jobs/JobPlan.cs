@@ -54,9 +54,10 @@ internal static class JobPlan
         DateTimeOffset? oldNext = job.TryRead(old) is { } schedule ? schedule.FirstAfter(state.After) : state.Next;
 
         // A release that moves a daily job from 03:00 to 02:00 may come at 02:30. The job would run at neither time, so
-        // it runs at the old one once more. Whoever changes a key's schedule chooses the moment.
-        if (since is not null && now < oldNext && job.FirstAfter(
-            state.After) <= after && oldNext < job.FirstAfter(after))
+        // it runs at the old one once more. That stands in for the new time that has passed, so it must be nearer to
+        // that than to the coming one. Whoever changes a key's schedule chooses the moment.
+        if (since is not null && now < oldNext && job.FirstAfter(state.After) is { } passed && passed <= after
+            && oldNext - passed < job.FirstAfter(after) - oldNext)
         {
             old = old with { Until = oldNext.Value };
         }

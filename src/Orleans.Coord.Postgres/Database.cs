@@ -144,9 +144,10 @@ internal sealed partial class Database : IDisposable
                 : result;
         }
         catch (DbException e) when (e.SqlState == PostgresErrorCodes.ReadOnlySqlTransaction
-            || (connection.State != ConnectionState.Open && e.InnerException is not TimeoutException))
+            || connection.State != ConnectionState.Open)
         {
             // After a fail-over or a restart, the other connections have the same fate. New ones reach the primary.
+            // That goes for a time-out too: each dark connection would cost its next user another one.
             _pool.Clear();
             (_source as NpgsqlMultiHostDataSource)?.ClearDatabaseStates();
             throw;

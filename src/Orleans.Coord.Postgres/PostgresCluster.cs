@@ -124,6 +124,7 @@ internal sealed class PostgresCluster : IClusterDatabase, IDisposable
         silo.GetRequiredService<OrleansEnd>(), _logger)
     {
         Label = () => _label,
+        Renewed = () => _storedKey?.KeepFresh(),
     };
 
     // Returns null if the port has no key, or if the program's settings protect it.

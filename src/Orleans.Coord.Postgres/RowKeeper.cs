@@ -25,6 +25,9 @@ internal sealed partial class RowKeeper(
     /// <summary>What the row says. It may change, because the application's session does.</summary>
     public required Func<SiloLabel> Label { get; init; }
 
+    /// <summary>Runs after each renewal, and must not wait.</summary>
+    public Action? Renewed { get; init; }
+
     private SiloRow[] Others => [.. table.Rows.Where(row => row.Lives && !row.Silo.Equals(self))];
 
     private bool IsJoining => table.Rows.Any(row => row.Silo.Equals(self) && row.Entry.Status == SiloStatus.Joining);
@@ -77,6 +80,7 @@ internal sealed partial class RowKeeper(
     private async Task RunRoundAsync(int round)
     {
         await RenewAsync();
+        Renewed?.Invoke();
 
         // Two silos may not have seen each other at their starts. After an outage, Orleans reads only much later.
         await table.ReadAll();

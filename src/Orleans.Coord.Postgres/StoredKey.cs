@@ -38,6 +38,7 @@ internal sealed class StoredKey
 
     // While the database is away, the keys that were last read count for so long. Older ones may be in any dump.
     private const int TrustedMs = 3_600_000;
+    private const int RereadMs = 300_000;
 
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(1);
 
@@ -68,6 +69,15 @@ internal sealed class StoredKey
     /// <summary>Replaces the key if it is a day old. Only replicas that read it for each connection may run.</summary>
     public Task ChangeIfDueAsync() =>
         _database.RunAsync(connection => Database.AskAsync(connection, Change, _cluster, NewKey()));
+
+    /// <summary>Reads the keys now and then, so that an outage finds them trusted. Does not wait.</summary>
+    public void KeepFresh()
+    {
+        if (Environment.TickCount64 - _keys.ReadAtMs > RereadMs)
+        {
+            RefreshAsync().Ignore();
+        }
+    }
 
     /// <summary>Adds the layer that reads the keys, and returns the TLS that must follow it.</summary>
     public OrleansTls ReadFirst(IConnectionBuilder connections)

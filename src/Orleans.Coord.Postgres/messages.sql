@@ -32,5 +32,11 @@ BEGIN
     LOOP
         EXECUTE statement;
     END LOOP;
+
+    -- If row-level security hides the log from an account, it hides the messages too.
+    IF (SELECT relrowsecurity FROM pg_class WHERE oid = to_regclass('coord_record')) THEN
+        ALTER TABLE coord_message ENABLE ROW LEVEL SECURITY;
+        CREATE POLICY coord_like_the_log ON coord_message USING (EXISTS (SELECT FROM coord_record));
+    END IF;
 END
 $$;

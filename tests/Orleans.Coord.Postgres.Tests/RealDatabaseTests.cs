@@ -89,6 +89,23 @@ public sealed class RealDatabaseTests(SharedServer shared) : IClassFixture<Share
     }
 
     [PostgresFact]
+    public async Task An_account_from_which_row_security_hides_the_log_cannot_send_messages()
+    {
+        string all = await shared.Server.NewDatabaseAsync();
+        await AskAsync(all, Tables.Script + """
+            DROP TABLE coord_message; CREATE USER visitor; GRANT ALL ON coord_record TO visitor;
+            ALTER TABLE coord_record ENABLE ROW LEVEL SECURITY
+            """);
+        using var owner = new Database(all, "The test's");
+        await StartAsync(owner, static connection => Tables.CreateAsync(connection));
+
+        const string Send = "INSERT INTO coord_message VALUES (gen_random_uuid(), 1, '')";
+        await AskAsync(all, Send);
+        var refusal = await Assert.ThrowsAsync<PostgresException>(() => AskAsync($"{all};Username=visitor", Send));
+        Assert.Contains("row-level security", refusal.Message, StringComparison.Ordinal);
+    }
+
+    [PostgresFact]
     public async Task Tables_of_the_last_release_get_the_messages_in_their_own_schema_and_with_their_own_rights()
     {
         string all = await shared.Server.NewDatabaseAsync();

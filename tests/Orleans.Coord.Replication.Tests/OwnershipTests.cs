@@ -65,6 +65,21 @@ public sealed class OwnershipTests
     }
 
     [Fact]
+    public void A_read_that_a_fail_over_holds_back_does_not_use_up_the_time_of_a_far_owner()
+    {
+        var silo = new Ownership(new OwnerNote("b", "blue", 16)) { IsOwnerFar = true };
+        silo.Probed(quietMs: null, new(new(3, 100), 3));
+        silo.Read(0, Head(3, 100), isYoungest: true);
+        long nowMs = 9000;
+        for (; silo.Read(nowMs, Head(3, 100), isYoungest: true).Action != OwnershipAction.Claim; nowMs += 200)
+        {
+            silo.Asked([null]);
+        }
+
+        Assert.InRange(nowMs, 17_000, 18_000);
+    }
+
+    [Fact]
     public void Without_a_time_out_to_wait_for_a_store_that_has_gone_back_is_never_claimed()
     {
         var silo = new Ownership(new OwnerNote("b", "blue", 16));

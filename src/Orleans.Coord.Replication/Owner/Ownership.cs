@@ -175,6 +175,12 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
         bool hasChanged = mark != _watched;
         _unchangedMs = hasChanged ? 0 : _unchangedMs + Math.Min(nowMs - _readAtMs, MostCreditMs);
         _changedAtMs = hasChanged ? nowMs : _changedAtMs;
+        if (!hasChanged && !_hasSeenOutage && nowMs - _readAtMs > FarPatienceMs)
+        {
+            // A pooler holds a read back during a fail-over, so no read fails. The owner's time begins only now.
+            (_changedAtMs, _hasSeenOutage) = (nowMs, true);
+        }
+
         (Head, Memory, _watched, _readAtMs) = (head, Memory with { Newest = mark }, mark, nowMs);
         (_hasAsked, _isUnsure) = (_hasAsked && !hasChanged, _isUnsure && !hasChanged);
         bool isStrange = head is not null && head.Note.Cluster != own.Cluster;

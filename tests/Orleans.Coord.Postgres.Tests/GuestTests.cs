@@ -42,7 +42,16 @@ public sealed class GuestTests(SharedServer shared) : IClassFixture<SharedServer
         await replica.Source.Current.SyncAsync().Soon();
         long epoch = replica.Silo!.Report().Epoch;
 
-        await RejoinAsync(replica, database, "TRUNCATE coord_record; DELETE FROM coord_silo");
+        // The log is lost between two silos: the next one's start waits for its turn meanwhile.
+        await using var connection = new Npgsql.NpgsqlConnection($"{database};Pooling=false");
+        await connection.OpenAsync();
+        await using Npgsql.NpgsqlTransaction turn = await Tables.TakeTurnAsync(connection);
+        Task rejoining = RejoinAsync(replica, database, "UPDATE coord_silo SET status = 6");
+        const string Waits = "SELECT 1 FROM pg_locks WHERE locktype = 'advisory' AND NOT granted";
+        await Eventually.TrueAsync(async () => await Database.AskAsync(connection, Waits) is 1, "the start waits");
+        await Database.AskAsync(connection, "DELETE FROM coord_record");
+        await turn.CommitAsync();
+        await rejoining;
 
         // With a fresh memory, it would found an empty log of the same epoch beside its own holders.
         await Eventually.TrueAsync(

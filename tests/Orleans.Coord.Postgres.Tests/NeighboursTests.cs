@@ -124,8 +124,11 @@ public sealed class NeighboursTests(SharedServer shared) : IClassFixture<SharedS
         Assert.Contains("runs on server", refusal.Message, StringComparison.Ordinal);
         Assert.Equal("", await DeadAsync(name));
 
-        await production.MakeRoomAsync(CancellationToken.None).Soon();
-        Assert.Equal("server", await DeadAsync(name));
+        Assert.Equal("server", await AfterOutageAsync(name, async () =>
+        {
+            await production.MakeRoomAsync(CancellationToken.None);
+            return await DeadAsync(name);
+        }));
     }
 
     private async Task<(Neighbours, string)> NewAsync(string environment, string? address, string? name = null)

@@ -146,7 +146,7 @@ def suites_of(suites, part):
 def print_parts(suites):
     for part, subject in PARTS.items():
         print(textwrap.fill(f"{subject}: {', '.join(one.name for one in suites_of(suites, part))}", 116,
-                            initial_indent=f"  {part:12}", subsequent_indent=" " * 14, break_on_hyphens=False))
+                            initial_indent=f"  {part:13}", subsequent_indent=" " * 15, break_on_hyphens=False))
 
 
 def print_subjects(suites):

@@ -17,7 +17,7 @@ from lab.scenarios.dashboard import LOCK, PROGRAM, World, click, picture, press,
 from lab.zkwire import HOST
 
 SUITES = [suite.Suite("supporting", part="operations", minutes=20)]
-NEEDS = ["chromium"]
+NEEDS = ["chromium", "nginx-light"]
 
 FOCUS = "(document.activeElement.ariaLabel ?? document.activeElement.textContent)"
 NOTICE = "document.getElementById('notice').innerText"

@@ -44,16 +44,16 @@ public static class CoordOwnerHealthExtensions
             }
 
             (OwnerRoute route, string? trouble) = (silo.Route, silo.Trouble);
-            string owner = route.Owner?.ToParsableString() ?? "";
+            bool isOwner = silo.Self.Equals(route.Owner);
             (HealthStatus status, string text) = trouble is not null ? (failed, trouble)
                 : silo.IsFull ? (HealthStatus.Degraded, "The tree is full, so writes are refused. Delete znodes.")
-                : (HealthStatus.Healthy, $"The silo {owner} serves the log.");
+                : (HealthStatus.Healthy, $"{(isOwner ? "This" : "Another")} process serves the log.");
             return Task.FromResult(new HealthCheckResult(
                 status, text,
                 data: new Dictionary<string, object>
                 {
-                    ["owner"] = owner,
-                    ["isOwner"] = silo.Self.Equals(route.Owner),
+                    ["owner"] = route.Owner?.ToParsableString() ?? "",
+                    ["isOwner"] = isOwner,
                     ["epoch"] = route.Epoch,
                 }));
         }

@@ -35,6 +35,7 @@ public sealed class ExceptionTests(TwoSilos silos) : IClassFixture<TwoSilos>
             new SessionLostException("/a", outcomeUnknown: true),
             new SessionLostException(null),
             new HistoryLostException("/a"),
+            new NotHeldException("/a"),
             new TransactionFailedException(CoordErrorCode.BadVersion, "/a", 2),
             new ZnodeException(CoordErrorCode.NoNode, "/a"),
             new ZnodeBatchException(CoordErrorCode.NoNode, "/a", 2),

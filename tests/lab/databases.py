@@ -56,8 +56,7 @@ class Process:
 
     def _listens(self):
         assert self._process.poll() is None, (self.folder / "log").read_text()[-2000:]
-        with socket.socket() as client:
-            return client.connect_ex((HOST, self.port)) == 0
+        return servers.listens(self.port)
 
 
 class Redis(Process):

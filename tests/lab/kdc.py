@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import socket
 import subprocess
 import tempfile
 from pathlib import Path
@@ -70,12 +69,7 @@ def realm():
             subprocess.run(["kdb5_util", "create", "-s", "-P", os.urandom(16).hex()], capture_output=True, check=True)
             with subprocess.Popen(["krb5kdc", "-n"], stderr=subprocess.DEVNULL) as center:
                 try:
-                    suite.eventually(lambda: _listens(port), "the key distribution center to listen")
+                    suite.eventually(lambda: servers.listens(port), "the key distribution center to listen")
                     yield Realm(Path(name))
                 finally:
                     center.terminate()
-
-
-def _listens(port):
-    with socket.socket() as probe:
-        return probe.connect_ex((zkwire.HOST, port)) == 0

@@ -55,6 +55,12 @@ WITHOUT_ORLEANS = "Coord:Host=standalone"
 _reservations = []
 
 
+def listens(port):
+    """Whether a port of the loopback takes connections."""
+    with socket.socket() as probe:
+        return probe.connect_ex((HOST, port)) == 0
+
+
 def free_port(in_a_row=1, among=None):
     """A free port outside the range of outgoing connections, or the first of several in a row.
 
@@ -318,8 +324,7 @@ class Daemon:
         return {}
 
     def _serves(self):
-        with socket.socket() as client:
-            return client.connect_ex((HOST, self.port)) == 0
+        return listens(self.port)
 
     def _await_end(self):
         try:

@@ -297,7 +297,9 @@ internal static class ReplicaFigures
             if (raft.MatchOf(id).Value is > 0 and var match
                 && Diagnostics.Zxids.Lag(raft.Log.LastIndex.Value, match) is { } lag)
             {
-                figures.Add(new("coord_member_lag", Gauge, "Entries by which a member is behind this leader.", lag)
+                figures.Add(new(
+                    "coord_member_lag", Gauge,
+                    "Entries by which a member is behind this leader. Absent while that is unknown.", lag)
                 {
                     Label = label,
                 });

@@ -656,6 +656,8 @@ def test_orleans_key():
         with socket.create_connection((zkwire.HOST, one.peer_port), timeout=DEADLINE) as stranger:
             stranger.sendall(greeting(2, 1, 7))
             assert _rest(stranger) == b""
+        # The group serves before Orleans opens its port.
+        group.wait(lambda: servers.listens(one.silo_port), "Orleans' port")
         with socket.create_connection((zkwire.HOST, one.silo_port), timeout=DEADLINE) as stranger:
             stranger.sendall(b"GET / HTTP/1.1\r\n\r\n")
             assert b"coord" not in _rest(stranger)

@@ -127,7 +127,11 @@ def run_all(commands, long):
     alone = [command for command in commands if command[0].is_alone(long)]
     together = sorted((command for command in commands if command not in alone), key=lambda each: -each[0].minutes)
     shared, single = Lanes(1 if len(together) <= 1 else LONG_AT_ONCE if long else AT_ONCE, long), Lanes(1, long)
-    counts = [sum(both) for both in zip(shared.run(together), single.run(alone))]
+    counts = shared.run(together)
+    # `tests/run` runs the unit tests meanwhile, and removes this file when they have ended.
+    while alone and os.path.exists(os.environ.get("COORD_BUSY", "")):
+        time.sleep(1)
+    counts = [sum(both) for both in zip(counts, single.run(alone))]
     return counts, shared.took | single.took
 
 

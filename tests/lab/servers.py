@@ -403,7 +403,8 @@ class Server(Daemon):
 
     def _coord_command(self):
         command = [*self.program, "up", "--port", str(self.port), "--data", str(self.data)]
-        for setting in [f"Coord:AdminPort={self.admin_port}", *coord_settings(self._sasl_users, **self._settings), *self._extra]:
+        for setting in [f"Coord:AdminPort={self.admin_port}", *coord_settings(self._sasl_users, **self._settings),
+                        *self._extra]:
             command += ["--set", setting]
         if self.key.exists() and not any(setting.startswith(("Coord:PeerTls", "Coord:EnsembleKey"))
                                          for setting in self._extra):

@@ -113,8 +113,26 @@ public sealed class CoordFixedWindowLimiter : RateLimiter
         base.Dispose(disposing);
     }
 
-    // Others may go on using the znode. The version keeps the delete from taking their counts.
     private async Task DeleteLaterAsync()
+    {
+        while (!_source.IsDisposed)
+        {
+            try
+            {
+                await DeleteAfterWindowAsync().ConfigureAwait(false);
+                return;
+            }
+            catch (CoordException e) when (e.Code
+                is CoordErrorCode.OperationTimeout or CoordErrorCode.ConnectionLoss or CoordErrorCode.SessionExpired)
+            {
+                // Nobody else would delete the znode, so an outage only delays that.
+                await Task.Delay(TimeSpan.FromSeconds(10), _time).ConfigureAwait(false);
+            }
+        }
+    }
+
+    // Others may go on using the znode. The version keeps the delete from taking their counts.
+    private async Task DeleteAfterWindowAsync()
     {
         while (await _value.GetAsync().ConfigureAwait(false) is { } stored && Parse(stored) is ( > 0 and var end, _))
         {

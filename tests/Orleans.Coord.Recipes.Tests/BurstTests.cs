@@ -137,6 +137,30 @@ public sealed class BurstTests : WithOneServer
             "the znodes are gone");
     }
 
+    [Fact]
+    public async Task A_limiters_znode_goes_although_the_server_did_not_answer_at_first()
+    {
+        await using CoordDataSource source = Server.CreateDataSource(options => options.TimeProvider = _clock);
+        var rate = new CoordFixedWindowLimiter(source, "/rate", 1, TimeSpan.FromMinutes(5));
+        Assert.True((await rate.AcquireAsync()).IsAcquired);
+        Server.Freeze();
+        await rate.DisposeAsync();
+        for (int hours = 0; hours < 20; hours++)
+        {
+            await Task.Delay(10);
+            _clock.Advance(Window);
+        }
+
+        Server.Thaw();
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                _clock.Advance(TimeSpan.FromSeconds(1));
+                return await Other.ExistsAsync("/rate") is null;
+            },
+            "the znode is gone");
+    }
+
     // All callers begin while the server is frozen. Each write takes a zxid, also one that is refused.
     private async Task<(T[] Results, long Writes)> BurstAsync<T>(Func<int, Task<T>> call)
     {

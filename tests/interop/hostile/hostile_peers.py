@@ -550,7 +550,7 @@ class OrleansSilo(Silo):
         super().__init__(*arguments)
         self.silo_port = servers.free_port()
 
-    def own(self):
+    def identity(self):
         listed = ",".join(f"{zkwire.HOST}:{self.group.silos[number].peer_port}" for number in (1, 2, 3))
         return [f"Coord:Cluster={listed}", f"Coord:MemberAddress={zkwire.HOST}:{self.peer_port}",
                 f"Coord:SiloPort={self.silo_port}"]

@@ -72,6 +72,9 @@ public sealed class RefusalTests : IAsyncLifetime
     public async Task A_lock_counts_as_lost_if_its_znode_cannot_be_watched_and_can_still_be_released()
     {
         CoordHandle held = await new CoordLock(_owner, "/lock").AcquireAsync();
+        CancellationToken lost = held.HandleLostToken;
+        await _owner.SyncAsync();
+
         // The first write fires the watch. The read that sets the next one comes after the second write.
         _server.Freeze();
         Task both = Task.WhenAll(
@@ -79,7 +82,7 @@ public sealed class RefusalTests : IAsyncLifetime
             _owner.SetAclAsync(held.Path, [new Acl(Permissions.Admin, "world", "anyone")]));
         _server.Thaw();
         await both;
-        await Eventually.TrueAsync(() => held.HandleLostToken.IsCancellationRequested, "the loss to be told");
+        await Eventually.TrueAsync(() => lost.IsCancellationRequested, "the loss to be told");
         await held.DisposeAsync();
         Assert.Empty((await _owner.GetChildrenAsync("/lock")).Names);
     }

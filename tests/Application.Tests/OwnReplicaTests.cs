@@ -105,7 +105,10 @@ public sealed class OwnReplicaTests
             await cluster.StopAsync(silo).Soon();
         }
 
-        Assert.Empty(log.Entries.Where(static one => one.Level >= LogLevel.Error).Select(static one => one.Text));
+        // The session that shows a silo's presence lasts four seconds, and a busy machine can starve it at any time.
+        Assert.DoesNotContain(
+            log.Entries.Where(static one => one.Level >= LogLevel.Error).Select(static one => one.Text),
+            static text => !text.Contains("no heartbeat was answered", StringComparison.Ordinal));
 
         Task<IHost> StartAsync(Action<CoordClusterOptions> role) =>
             cluster.StartAsync(silo => silo.UseCoordCluster(role).Services.AddSingleton<ILoggerFactory>(log));

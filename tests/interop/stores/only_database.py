@@ -162,7 +162,7 @@ def test_script() -> None:
         with firewall.closed(*ADDRESSES):
             walled = replicas.launch(2)
             told = walled.await_line(NEEDS_TABLE)
-            database.query("\n".join(walled.lines[told + 1:walled.await_line("GRANT", told)]))
+            database.query("\n".join(walled.lines[told + 1:walled.await_line(r"^ *GRANT ", told)]))
             walled.await_line("^started")
             replicas.silos[1].stop()
             walled.await_line("^holds the lock")

@@ -53,7 +53,9 @@ internal sealed class HolderLoad(Run run, Ensemble ensemble, Options options) : 
                 Keep(line);
             }
 
-            if (fact is not null)
+            // These holders' sessions last 10 s, which a take-over through the database uses up. The application's
+            // own session has its default of 30 s, and must keep its locks then too.
+            if (fact is not null && !(options.ArePortsClosed && fact.Kind == Bystanders.LockLost))
             {
                 ensemble.Hear(fact with { Silo = HoldHistory.SiloOf(fact.Name) });
             }

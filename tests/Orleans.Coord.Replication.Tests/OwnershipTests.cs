@@ -121,7 +121,7 @@ public sealed class OwnershipTests
                 : silo.Read(sequence * 2000, Head(3, sequence), isYoungest: true);
         }
 
-        Assert.Equal((4, OwnershipState.Following), (probes, silo.State));
+        Assert.Equal((13, OwnershipState.Following), (probes, silo.State));
         silo.Probed(quietMs: 0, new(new(3, 70), 3));
         Assert.Equal(OwnershipAction.Probe, silo.Read(200_000, Head(3, 70), isYoungest: true).Action);
         Assert.Equal(OwnershipState.Watching, silo.State);

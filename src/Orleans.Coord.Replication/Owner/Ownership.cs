@@ -68,8 +68,9 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
     /// <summary>The pause between two reads of the head that stand in for probes.</summary>
     public const int GlanceMs = PatienceMs;
 
-    // Only a probe tells the owner's time, its zxid, and whether its tree is full.
-    private const int GlancesPerProbe = 15;
+    // Only a probe tells the owner's time, its zxid, and whether its tree is full. Health must show the last
+    // within seconds.
+    private const int GlancesPerProbe = 4;
 
     // A fail-over breaks the way to a far owner, and may lose writes that only that owner knows of. So it gets time to
     // connect again before it is taken for dead, and more if this silo has seen the store fail. Slow answers of

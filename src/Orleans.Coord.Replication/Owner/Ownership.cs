@@ -68,7 +68,7 @@ internal sealed class Ownership(OwnerNote own, int? longestSessionMs = null)
     /// <summary>The pause between two reads of the head that stand in for probes.</summary>
     public const int GlanceMs = PatienceMs;
 
-    // Only a probe tells the owner's time, its zxid, and whether its tree is full. Health must show the last
+    // Only a probe tells the owner's time, its zxid, and whether its tree is full. Health must show a full tree
     // within seconds.
     private const int GlancesPerProbe = 4;
 

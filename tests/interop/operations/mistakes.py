@@ -139,7 +139,9 @@ def test_shared_audit_log():
         shared = f"Coord:AuditLog={group.folder / 'audit.log'}"
         write(group.add(1, shared), "/audited")
         second = group.silos[2] = group.silo(group, 2)
-        assert "another silo writes to it" in refused(second, shared)
+        # If it listed the first silo too, it would be refused for that before it opens the log.
+        said = refused(second, shared, members_of([second]))
+        assert "another silo writes to it" in said, said
 
 
 def test_other_number_of_nodes():

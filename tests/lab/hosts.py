@@ -15,6 +15,7 @@ from pathlib import Path
 
 from lab import servers, suite, zkwire
 
+# Less than the quarter of an hour after which the kernel gives a connection up.
 DEADLINE = 240
 NAMES = "abcdef"
 LIST = "a.example,b.example,c.example"
@@ -274,9 +275,6 @@ def contain(programs=(PROGRAM, CLI, SAMPLE)):
     elif shutil.which("ip") and subprocess.run([*CONTAINED, "true"], stderr=subprocess.DEVNULL).returncode == 0:
         servers.build(*programs)
         os.execvpe(CONTAINED[0], [*CONTAINED, sys.executable, *sys.argv], {**os.environ, INSIDE: "1"})
-
-
-# It must be less than the quarter of an hour after which the kernel gives a connection up.
 
 
 class PortClient(Client):

@@ -149,7 +149,7 @@ def test_faults(cluster):
 def test_service(cluster):
     """CoordNamespaces makes, lists and deletes tenants, also on a silo without data, which carries none"""
     first, second, further = cluster.silos[1], cluster.silos[2], cluster.further
-    assert "knows no namespace of that name" in (said := first.say("bill globex")), said
+    assert "There is no such namespace: globex" in (said := first.say("bill globex")), said
     assert "cannot be a name" in first.say("add Globex")
     made = further.must("add globex", "on silos")
     assert made == first.say("add globex") and len(cluster.homes("globex")) == 3

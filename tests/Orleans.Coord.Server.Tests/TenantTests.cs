@@ -14,6 +14,14 @@ public sealed class TwoOfThreeSilos : IAsyncLifetime
 
     public CoordNamespaces this[int silo] => _silos[silo].Services.GetRequiredService<CoordNamespaces>();
 
+    /// <summary>The size of the files that all silos have of a namespace.</summary>
+    public long BytesOf(string name) => _folder.GetDirectories()
+        .Select(static data => new DirectoryInfo(Path.Combine(data.FullName, "namespaces")))
+        .Where(static parent => parent.Exists)
+        .SelectMany(parent => parent.GetDirectories($"{name}-*"))
+        .SelectMany(static member => member.GetFiles())
+        .Sum(static file => file.Exists ? file.Length : 0);
+
     public async ValueTask InitializeAsync()
     {
         string key = Path.Combine(_folder.FullName, "key");
@@ -49,6 +57,15 @@ public sealed class TwoOfThreeSilos : IAsyncLifetime
 public sealed class TenantTests(TwoOfThreeSilos silos) : IClassFixture<TwoOfThreeSilos>
 {
     private static readonly CoordNamespaceOptions _single = new() { Members = 1 };
+
+    [Fact]
+    public async Task A_new_namespace_takes_little_of_the_disk()
+    {
+        await silos[0].CreateIfAbsentAsync("small", _single);
+        Assert.Equal(1, await CountAsync(silos[0].GetDataSource("small")));
+
+        Assert.InRange(silos.BytesOf("small"), 1, 256 << 10);
+    }
 
     [Fact]
     public async Task Under_one_name_tokens_rise_and_the_old_holder_knows_before_a_new_one_holds()

@@ -24,15 +24,18 @@ internal static class ImportTarget
     /// <param name="machine">The tree.</param>
     /// <param name="term">The group's first term; null for one above those of the group that the tree is from.</param>
     /// <param name="disk">Null for this machine's.</param>
+    /// <param name="firstSegmentBytes">The size of the log's first file; null for the usual one.</param>
     /// <exception cref="StorageException">It cannot be written, or does not read back.</exception>
     public static void Write(
-        string path, IEnumerable<ReplicaId> voters, CoordStateMachine machine, Term? term = null, IDisk? disk = null)
+        string path, IEnumerable<ReplicaId> voters, CoordStateMachine machine, Term? term = null, IDisk? disk = null,
+        long? firstSegmentBytes = null)
     {
         var metadata = new SnapshotMetadata(
             new LogIndex(machine.LastApplied), term ?? TermOf(machine.LastApplied),
             QuorumConfig.Create([.. voters]).WithTenures(machine.Ensemble.TenureOf).Encode());
         disk ??= new NativeDisk();
-        using DataDirectory directory = DataDirectory.Open(path, new WalOptions { OwnThreads = false }, disk);
+        var options = new WalOptions { OwnThreads = false, FirstSegmentBytes = firstSegmentBytes };
+        using DataDirectory directory = DataDirectory.Open(path, options, disk);
         if (directory.Log.LastIndex.Value > 0)
         {
             throw new StartupException($"{path} holds a silo's log already; import into an empty folder.");

@@ -157,6 +157,7 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
 
     private string Prepare(string folder, NativeDisk disk, Space space)
     {
+        WalOptions options = ReplicaHost.WalOptionsOf(silo.ForNamespace(space.Port, space.MemoryBytes));
         // Each level is made by itself, so that its entry is synced.
         disk.CreateDirectory(MemberFolders.ParentFolder(silo));
         if (space.FirstZxid is { } zxid && id <= space.Size && !Directory.Exists(folder))
@@ -169,13 +170,12 @@ internal sealed class LocalMember(CoordSettings silo, int id, IServiceProvider s
             }
 
             CoordStateMachine empty = new CoordStateMachine().At(zxid, 0, EnsembleConfig.None, FeatureLevels.First);
-            ImportTarget.Write(draft, _keeper.FirstVoters(space), empty, new Term(1));
+            ImportTarget.Write(draft, _keeper.FirstVoters(space), empty, new Term(1), disk, options.FirstSegmentBytes);
             Directory.Move(draft, folder);
             disk.SyncDirectory(MemberFolders.ParentFolder(silo));
         }
 
-        using DataDirectory directory = DataDirectory.Open(
-            folder, ReplicaHost.WalOptionsOf(silo.ForNamespace(space.Port, space.MemoryBytes)), disk);
+        using DataDirectory directory = DataDirectory.Open(folder, options, disk);
         DirectoryOwner.SetTenure(folder, disk, Tenures.Of(id));
         return MemberHost.IncarnationOf(directory);
     }

@@ -171,9 +171,12 @@ def test_restore(site):
     moment = site.desk.run("date", "--utc", "+%FT%T.%3NZ").strip()
     site.coord(site.group, "rm", "-r", "/config", "--yes")
     deleted = site.desk.run("date", "--utc", "+%FT%T.%3NZ").strip()
+
+    def backup_ends():
+        # If the first leader was replaced at once, it may have left a short line of its own.
+        return re.findall(" to ([^,]*),", site.desk.run("coord", "backup", "list", "--from", BACKUP))
     with site.application(site.group):
-        suite.eventually(lambda: re.search(" to ([^,]*),", site.desk.run("coord", "backup", "list", "--from", BACKUP))[1]
-                         > deleted, "the deletion to be in the backup", DEADLINE)
+        suite.eventually(lambda: max(backup_ends()) > deleted, "the deletion to be in the backup", DEADLINE)
     group = site.add("d.example", "e.example", "f.example")
     folders = [f"/srv/shared/new/{number}" for number in (1, 2, 3)]
     said = site.desk.run("coord", "backup", "restore", "--from", BACKUP, "--to-time", moment, "--voters", "1,2,3",

@@ -28,14 +28,19 @@ public interface ISessionGrain : IGrainWithGuidKey
     /// <param name="number">1 for the first batch, then one more each time. 0 only confirms what was received.</param>
     /// <param name="received">The newest output that the client has. Outputs up to it are dropped.</param>
     /// <param name="frames">At most a few hundred kilobytes, unless a single frame is larger.</param>
+    /// <param name="wantsOutput">
+    /// Lets the answer wait a few milliseconds for the next output, and carry it. That saves the stream's call.
+    /// </param>
+    /// <returns>The output that follows <paramref name="received"/>, or one without frames.</returns>
     /// <exception cref="ReplicaRefusedException">The silo does not have this connection, or it has ended.</exception>
     [Alias("Send")]
     [ResponseTimeout("00:00:05")]
-    Task SendAsync(long number, long received, [Immutable] byte[] frames);
+    Task<SessionOutput> SendAsync(long number, long received, [Immutable] byte[] frames, bool wantsOutput = false);
 
     /// <summary>
-    /// What the replica sends, in order and without a gap. The stream ends when the replica closes the connection.
-    /// After a break, call it again with the newest number that you received.
+    /// What the replica sends, in order, except what the answers to batches carry. An output without frames says that
+    /// all up to its number were sent. The stream ends when the replica closes the connection. After a break, call it
+    /// again with the newest number that you received.
     /// </summary>
     /// <param name="after">The newest output that the client has; 0 for none.</param>
     /// <param name="cancellationToken">Ends the stream.</param>

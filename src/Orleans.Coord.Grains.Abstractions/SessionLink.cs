@@ -2,8 +2,9 @@ namespace Orleans.Coord.Grains;
 
 /// <summary>
 /// The caller's end of one <see cref="ISessionGrain"/>. It numbers the batches, repeats a call that has failed, and
-/// confirms the outputs. A cancelled token ends each wait at once, because a call to a frozen silo fails only after
-/// Orleans' time limit.
+/// confirms the outputs. A single request is one call, whose answer carries the reply. All other outputs come through a
+/// stream. A cancelled token ends each wait at once, because a call to a frozen silo fails only after Orleans' time
+/// limit.
 /// </summary>
 internal sealed class SessionLink(ISessionGrain grain)
 {
@@ -17,6 +18,9 @@ internal sealed class SessionLink(ISessionGrain grain)
     private long _received;
     private int _unconfirmed;
     private Task _stream = Task.CompletedTask;
+
+    // Completes when the last answer that may carry an output has been taken.
+    private volatile TaskCompletionSource _answered = new();
 
     /// <summary>Goes with the first batch; see <see cref="GatewayConnections.ContextKey"/>.</summary>
     public string? Connections { get; set; }
@@ -64,15 +68,15 @@ internal sealed class SessionLink(ISessionGrain grain)
         return opening.IsCompletedSuccessfully;
     }
 
-    /// <summary>Sends and receives until one of the two ends, and then closes. Never fails.</summary>
-    /// <param name="next">See <see cref="SendAsync"/>.</param>
+    /// <summary>Sends whole frames and receives until one of the two ends, and then closes. Never fails.</summary>
+    /// <param name="next">See <see cref="SendAsync(Func{ValueTask{byte[]}}, CancellationToken)"/>.</param>
     /// <param name="take">See <see cref="ReceiveAsync"/>.</param>
     /// <param name="cancelled">Ends both.</param>
     public async Task RunAsync(
         Func<ValueTask<byte[]?>> next, Func<byte[], ValueTask> take, CancellationToken cancelled)
     {
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancelled);
-        Task[] both = [SendAsync(next, over.Token), ReceiveAsync(take, over.Token)];
+        Task[] both = [SendAsync(next, take, over.Token), ReceiveAsync(take, over.Token)];
         await Task.WhenAny(both).ConfigureAwait(false);
         await over.CancelAsync().ConfigureAwait(false);
         Task.WhenAll(both).Ignore();
@@ -80,23 +84,14 @@ internal sealed class SessionLink(ISessionGrain grain)
         LastCalls.Ignore();
     }
 
-    /// <summary>Sends one batch after the other. It fails if the connection breaks.</summary>
+    /// <summary>
+    /// Sends one batch after the other. It fails if the connection breaks. No answer waits for an output, because a
+    /// socket's batch may be only a part of a request.
+    /// </summary>
     /// <param name="next">Waits for the next batch. Null ends the sending.</param>
     /// <param name="cancelled">Gives up.</param>
-    public async Task SendAsync(Func<ValueTask<byte[]?>> next, CancellationToken cancelled)
-    {
-        EnterContext();
-        if (Connections is not null)
-        {
-            RequestContext.Set(GatewayConnections.ContextKey, Connections);
-        }
-
-        while (await next().ConfigureAwait(false) is { } batch)
-        {
-            await SendBatchAsync(++_sent, batch, cancelled).ConfigureAwait(false);
-            RequestContext.Remove(GatewayConnections.ContextKey);
-        }
-    }
+    public Task SendAsync(Func<ValueTask<byte[]?>> next, CancellationToken cancelled) =>
+        SendAsync(next, take: null, cancelled);
 
     /// <summary>Passes the outputs on until the replica closes the connection. It fails if that breaks.</summary>
     /// <param name="take">Takes each output once, in order.</param>
@@ -136,20 +131,50 @@ internal sealed class SessionLink(ISessionGrain grain)
         RequestContext.Set(CallerCredentials.SecretKey, _secret);
     }
 
-    private async ValueTask SendBatchAsync(long number, byte[] batch, CancellationToken cancelled)
+    private async Task SendAsync(
+        Func<ValueTask<byte[]?>> next, Func<byte[], ValueTask>? take, CancellationToken cancelled)
+    {
+        EnterContext();
+        if (Connections is not null)
+        {
+            RequestContext.Set(GatewayConnections.ContextKey, Connections);
+        }
+
+        Task<byte[]?> coming = next().AsTask();
+        for (bool isBusy = false; await coming.ConfigureAwait(false) is { } batch;)
+        {
+            // If batches queue up, the next one should not wait for the replies to this one.
+            TaskCompletionSource? answered = isBusy || take is null ? null : _answered = new();
+            SessionOutput output =
+                await SendBatchAsync(++_sent, batch, answered is not null, cancelled).ConfigureAwait(false);
+            RequestContext.Remove(GatewayConnections.ContextKey);
+            coming = next().AsTask();
+            isBusy = coming.IsCompleted;
+            // A silo of 0.6.0 answers with nothing, so the frames are null.
+            if (output.Frames is [_, ..])
+            {
+                await TakeAsync(output, take!, cancelled).ConfigureAwait(false);
+            }
+
+            answered?.SetResult();
+        }
+    }
+
+    private async ValueTask<SessionOutput> SendBatchAsync(
+        long number, byte[] batch, bool wantsOutput, CancellationToken cancelled)
     {
         for (int failures = 0; ; await Task.Delay(_retryDelay, cancelled).ConfigureAwait(false))
         {
             try
             {
                 cancelled.ThrowIfCancellationRequested();
-                Task call = grain.SendAsync(number, Volatile.Read(ref _received), batch);
+                Task<SessionOutput> call = grain.SendAsync(number, Volatile.Read(ref _received), batch, wantsOutput);
                 await UntilAsync(call, cancelled).ConfigureAwait(false);
-                return;
+                return await call.ConfigureAwait(false);
             }
             catch (Exception e) when (MayRepeat(e, ++failures))
             {
-                // The grain ignores a batch that it has already.
+                // The grain ignores a batch that it has already, and gives the same answer.
             }
         }
     }
@@ -162,10 +187,18 @@ internal sealed class SessionLink(ISessionGrain grain)
             bool isTaking = false;
             try
             {
-                await foreach (SessionOutput output in grain.ReceiveAsync(_received, cancelled).ConfigureAwait(false))
+                long after = Volatile.Read(ref _received);
+                await foreach (SessionOutput output in grain.ReceiveAsync(after, cancelled).ConfigureAwait(false))
                 {
                     cancelled.ThrowIfCancellationRequested();
                     (failures, isTaking) = (0, true);
+                    Task answered = _answered.Task;
+                    if (output.Number - Math.Sign(output.Frames.Length) > Volatile.Read(ref _received))
+                    {
+                        // The stream has overtaken an answer that carries an earlier output.
+                        await answered.WaitAsync(cancelled).ConfigureAwait(false);
+                    }
+
                     await TakeAsync(output, take, cancelled).ConfigureAwait(false);
                     isTaking = false;
                 }
@@ -181,7 +214,7 @@ internal sealed class SessionLink(ISessionGrain grain)
 
     private async ValueTask TakeAsync(SessionOutput output, Func<byte[], ValueTask> take, CancellationToken cancelled)
     {
-        if (output.Number <= _received)
+        if (output.Frames.Length == 0 || output.Number <= Volatile.Read(ref _received))
         {
             // This output is only a sign of life, or was sent again.
             return;
@@ -189,13 +222,14 @@ internal sealed class SessionLink(ISessionGrain grain)
 
         Invariant.Check(output.Number == _received + 1);
         await take(output.Frames).ConfigureAwait(false);
+        bool confirms = _unconfirmed + output.Frames.Length >= _confirmBytes;
+        _unconfirmed = confirms ? 0 : _unconfirmed + output.Frames.Length;
+        // From here on, the next output may be taken on another thread.
         Volatile.Write(ref _received, output.Number);
-        _unconfirmed += output.Frames.Length;
-        if (_unconfirmed >= _confirmBytes)
+        if (confirms)
         {
             // Batches also confirm outputs, but the client may send none while it waits for replies.
-            _unconfirmed = 0;
-            await SendBatchAsync(0, [], cancelled).ConfigureAwait(false);
+            await SendBatchAsync(0, [], wantsOutput: false, cancelled).ConfigureAwait(false);
         }
     }
 }

@@ -26,7 +26,8 @@ public sealed class ConnectionCarrierTests
     {
         public bool IsClosed { get; private set; }
 
-        public Task SendAsync(long number, long received, byte[] frames) => new TaskCompletionSource().Task;
+        public Task<SessionOutput> SendAsync(long number, long received, byte[] frames, bool wantsOutput) =>
+            new TaskCompletionSource<SessionOutput>().Task;
 
         public async IAsyncEnumerable<SessionOutput> ReceiveAsync(
             long after, [EnumeratorCancellation] CancellationToken cancellationToken = default)

@@ -24,8 +24,16 @@ namespace Orleans.Coord.Grains.Sessions;
 internal sealed class SessionGrain
     : IGrainBase, ISessionGrain, ISocketSessionGrain, ICountedGrain, IIncomingGrainCallFilter, IDisposable
 {
+    private const ConfigureAwaitOptions QuietlyInTurn =
+        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
+
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
+
+    // The caller sends nothing more while an answer waits, not even a ping. A later output goes through the stream.
+    private static readonly TimeSpan _longestCarry = TimeSpan.FromMilliseconds(10);
+
+    private static readonly Task<SessionOutput> _nothing = Task.FromResult(new SessionOutput(0, []));
 
     private readonly LocalReplicas _replicas;
     private readonly OutputLog _output = new();
@@ -34,6 +42,11 @@ internal sealed class SessionGrain
     private SocketConnection? _socket;
     private Guid? _secret;
     private long _taken;
+    private long _confirmed;
+
+    // The answer to the last batch if it may carry an output, and the number of that output. The stream leaves it out.
+    private Task<SessionOutput> _answer = _nothing;
+    private long _carried;
 
     public SessionGrain(IGrainContext context, LocalReplicas replicas, CallerSessions callers)
     {
@@ -68,24 +81,24 @@ internal sealed class SessionGrain
         return Task.CompletedTask;
     }
 
-    public Task SendAsync(long number, long received, byte[] frames)
+    public Task<SessionOutput> SendAsync(long number, long received, byte[] frames, bool wantsOutput)
     {
         RequirePlace();
         RequireOwner();
         _connection ??= _socket is null ? Open() : null;
-        _output.Forget(received);
+        _output.Forget(_confirmed = Math.Max(_confirmed, received));
         _connection?.CountOutput();
         _socket?.CountOutput();
         if (number <= _taken)
         {
             // A socket's batch is repeated if it has waited long for room. The next one must wait too.
-            return number > 0 && _socket is not null ? _socket.Room : Task.CompletedTask;
+            return number == 0 ? _nothing : _socket is null ? _answer : AnswerAfterAsync(_socket.Room);
         }
 
         if (_connection is { IsClosed: true })
         {
             // The stream ends after the last replies, which may say why. An error here could overtake them.
-            return Task.CompletedTask;
+            return _nothing;
         }
 
         if (number != _taken + 1)
@@ -99,7 +112,7 @@ internal sealed class SessionGrain
         {
             _taken = number;
             _socket.Post(frames);
-            return _socket.Room;
+            return AnswerAfterAsync(_socket.Room);
         }
 
         // Anybody who reaches an Orleans gateway can send null.
@@ -111,14 +124,18 @@ internal sealed class SessionGrain
                 + $"{_replicas.MaxFrameBytes - 1} bytes.");
         }
 
+        // An output that the caller lacks is on its way in the stream, and the answer must not overtake it.
+        bool hasAll = _output.After(received)?.Newest == received;
         ReadOnlyMemory<byte> requests = number == 1 ? Connect(frames) : frames;
-        _taken = number;
+        (_taken, _answer) = (number, _nothing);
         if (!requests.IsEmpty)
         {
             _connection!.Post(requests, scan.Frames);
         }
 
-        return _connection!.WaitForRoomAsync();
+        // Room may come only when the caller confirms outputs, so an answer that waits for it holds none back.
+        Task room = _connection!.WaitForRoomAsync();
+        return wantsOutput && hasAll && room.IsCompleted ? _answer = CarryAsync(received) : AnswerAfterAsync(room);
     }
 
     public Task CloseAsync()
@@ -146,27 +163,58 @@ internal sealed class SessionGrain
         RequireOwner();
         while (true)
         {
+            // The caller may have got outputs with answers, and confirmed them, before the stream has come to them.
+            after = Math.Max(after, _confirmed);
             (long newest, bool ended, Task changed) = _output.After(after)
                 ?? throw new ReplicaRefusedException($"This silo does not have output {after}. Open another one.");
             if (after < newest)
             {
-                yield return _output.Read(++after);
+                if (++after != _carried)
+                {
+                    yield return _output.Read(after);
+                }
+
                 continue;
             }
 
             if (ended)
             {
+                if (after == _carried && after > _confirmed)
+                {
+                    // The last output may say why the connection has ended, so the caller must wait for it.
+                    yield return new SessionOutput(after, []);
+                }
+
                 yield break;
             }
 
-            await changed.WaitAsync(_keepAlive, cancellationToken).ConfigureAwait(
-                ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+            await changed.WaitAsync(_keepAlive, cancellationToken).ConfigureAwait(QuietlyInTurn);
             cancellationToken.ThrowIfCancellationRequested();
             if (!changed.IsCompleted)
             {
                 yield return new SessionOutput(after, []);
             }
         }
+    }
+
+    private static async Task<SessionOutput> AnswerAfterAsync(Task room)
+    {
+        await room;
+        return await _nothing;
+    }
+
+    private async Task<SessionOutput> CarryAsync(long received)
+    {
+        _carried = received + 1;
+        if (_output.After(received) is (long newest, false, Task changed) && newest == received)
+        {
+            await changed.WaitAsync(_longestCarry).ConfigureAwait(QuietlyInTurn);
+        }
+
+        SessionOutput output = _output.Read(received + 1);
+        // If it has not come, the stream sends it.
+        _carried = output.Frames.Length > 0 ? _carried : 0;
+        return output;
     }
 
     private void RequirePlace()

@@ -1,4 +1,5 @@
 using System.Buffers;
+using Orleans.Coord.Grains.Links;
 using Orleans.Coord.Replication;
 
 namespace Orleans.Coord.Grains;
@@ -10,6 +11,9 @@ public sealed record LocalReplica(ReplicaId Id, ICoordFrontend Frontend)
 {
     /// <summary>The same mailbox, for the other members' envelopes. Only a namespace's member gets them here.</summary>
     internal IPeerObserver? Peers { get; init; }
+
+    /// <summary>Its links to the other members of a namespace.</summary>
+    internal GrainPeerTransport? Links { get; init; }
 
     /// <summary>Whether to take envelopes from a member with this data.</summary>
     internal Func<ReplicaId, PeerIdentity, bool> Admit { get; init; } = static (_, _) => false;

@@ -138,7 +138,7 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     public void A_link_counts_each_envelope_that_it_has_no_room_for()
     {
         var links = new GrainPeerTransport(new ReplicaId(205), NullLoggerFactory.Instance);
-        links.Start(grid.Silo(1), new(1, 1, 1, 0), grid.Members[0].Replica.Pump);
+        links.Start(grid.Silo(1), new(1, 1, 1, 0), grid.Members[0].Replicas.Own);
         byte[] envelope = GC.AllocateUninitializedArray<byte>(CoordLimits.MaxGrainQueueBytes + 1);
         links.Send(new ReplicaId(206), envelope);
         links.Send(new ReplicaId(206), envelope);

@@ -51,6 +51,8 @@ internal sealed class TestMember : IMemberLinks, IGridSilo, IAsyncDisposable
         Replicas.Add(new LocalReplica(Id, Replica.Pump)
         {
             Peers = Replica.Pump,
+            Links = _links,
+            HasAdmitted = (peer, run) => run == 0 && Admitted.ContainsKey(peer) && !Refused.Contains(peer),
             Admit = (peer, data) =>
             {
                 Admitted[peer] = data.Incarnation;
@@ -102,7 +104,7 @@ internal sealed class TestMember : IMemberLinks, IGridSilo, IAsyncDisposable
     public void Join(IServiceProvider silo)
     {
         _silos = silo.GetRequiredService<ReplicaSilos>();
-        _links.Start(silo, new PeerIdentity(Incarnation, Replica.Directory.Generation, 0, 0), Replica.Pump);
+        _links.Start(silo, new PeerIdentity(Incarnation, Replica.Directory.Generation, 0, 0), Replicas.Own);
     }
 
     public async Task ServeAsync() => await _silo.ServeAsync(Task.CompletedTask, CancellationToken.None).Soon();

@@ -17,6 +17,9 @@ public static class MessageCodec
     internal const int MaxBatchBytes = 2 << 20;
 
     private const byte Version = 1;
+    private const int HeadBytes = 4 + sizeof(long);
+    private const int CommitOffset = HeadBytes + (2 * sizeof(long));
+    private const int EmptyAppendBytes = CommitOffset + sizeof(long) + sizeof(int);
 
     // These numbers are on the wire, so they never change.
     private enum Kind : byte
@@ -36,9 +39,17 @@ public static class MessageCodec
         Append = 14,
     }
 
-    /// <summary>Whether the bytes of a message are those of a heartbeat, or of the answer to one.</summary>
-    internal static bool IsHeartbeat(ReadOnlySpan<byte> message) =>
-        message is [_, (byte)Kind.Heartbeat or (byte)Kind.HeartbeatResponse, ..];
+    /// <summary>The role of a message that <see cref="Write"/> has written.</summary>
+    internal static MessageRoles RoleOf(ReadOnlySpan<byte> message) => message switch
+    {
+        [_, (byte)Kind.Heartbeat or (byte)Kind.HeartbeatResponse, ..] => MessageRoles.Heartbeat,
+        [_, (byte)Kind.AppendResponse, ..] when message[HeadBytes] == 1 => MessageRoles.Acknowledgement,
+        [_, (byte)Kind.Append, ..] when message.Length > EmptyAppendBytes => MessageRoles.Entries,
+        // Without a commit, it asks whether the logs match.
+        [_, (byte)Kind.Append, ..] when BinaryPrimitives.ReadInt64LittleEndian(message[CommitOffset..]) > 0 =>
+            MessageRoles.Commit,
+        _ => MessageRoles.Other,
+    };
 
     /// <summary>Appends the message's bytes to <paramref name="output"/>.</summary>
     public static void Write(Message message, IBufferWriter<byte> output)

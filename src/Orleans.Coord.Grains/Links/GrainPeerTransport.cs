@@ -37,19 +37,22 @@ public sealed class GrainPeerTransport(ReplicaId self, ILoggerFactory loggers) :
     /// <summary>Starts linking. Anything sent before is dropped.</summary>
     /// <param name="silo">The services of this member's silo, which has joined its cluster.</param>
     /// <param name="data">This member's data.</param>
-    /// <param name="observer">Is told about members that cannot be reached.</param>
-    public void Start(IServiceProvider silo, PeerIdentity data, IPeerObserver observer)
+    /// <param name="local">Is told about members that cannot be reached, and takes what replies carry.</param>
+    public void Start(IServiceProvider silo, PeerIdentity data, LocalReplica local)
     {
         var grains = silo.GetRequiredService<IGrainFactory>();
         var silos = silo.GetRequiredService<ReplicaSilos>();
         _connections = silo.GetRequiredService<SiloConnections>();
         _connections.Gone += SiloEnded;
         _connect = peer => new PeerLink(
-            (self, data), peer, grains, silos, KeyOf, observer, Dropped, _logger)
+            (self, data), peer, grains, silos, KeyOf, local, Dropped, _logger)
         {
             Heartbeats = Heartbeats,
         };
     }
+
+    /// <summary>The link to a member; null if nothing was sent to it yet.</summary>
+    internal PeerLink? LinkTo(ReplicaId peer) => Volatile.Read(ref _links[peer.Value]);
 
     /// <summary>Whether the group has removed a member. Nothing is sent to it or taken from it.</summary>
     public bool IsRefused(ReplicaId peer) => _refused.Contains(peer);

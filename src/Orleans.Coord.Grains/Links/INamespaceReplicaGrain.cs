@@ -1,3 +1,5 @@
+using Orleans.Concurrency;
+
 namespace Orleans.Coord.Grains.Links;
 
 /// <summary>
@@ -18,11 +20,24 @@ internal interface INamespaceReplicaGrain : IGrainWithIntegerKey
     /// <param name="run">Identifies this opening.</param>
     /// <param name="lastIndex">The end of the sender's log at that time.</param>
     /// <param name="envelopes">Each one comes after its length in four bytes, big-endian.</param>
+    /// <param name="wantsAcknowledgement">
+    /// Lets the reply wait a few milliseconds for the member's acknowledgement of entries. That saves it a call.
+    /// </param>
+    /// <returns>The member's run in eight bytes, and its envelopes; or null.</returns>
     /// <exception cref="ReplicaRefusedException">
     /// The member is not here, it does not talk to this sender, or the caller is not a silo.
     /// </exception>
     [Alias("ReceiveFrom")]
     [ResponseTimeout("00:00:02")]
-    Task ReceiveAsync(
-        byte from, ulong incarnation, long generation, ulong run, long lastIndex, [Immutable] byte[] envelopes);
+    Task<byte[]?> ReceiveAsync(
+        byte from, ulong incarnation, long generation, ulong run, long lastIndex, [Immutable] byte[] envelopes,
+        bool wantsAcknowledgement = false);
+
+    /// <summary>
+    /// Takes envelopes that may be late or lost, and sends no reply. Drops them unless that run of the sender's data is
+    /// admitted. A silo of 0.6.0 lacks this call.
+    /// </summary>
+    [Alias("Tell")]
+    [OneWay]
+    Task TellAsync(byte from, ulong run, [Immutable] byte[] envelopes);
 }

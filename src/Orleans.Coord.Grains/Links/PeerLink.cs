@@ -1,5 +1,7 @@
+using System.Buffers.Binary;
 using System.Net;
 using Microsoft.Extensions.Logging;
+using Orleans.Coord.Consensus;
 using Orleans.Coord.Grains.Grid;
 using Orleans.Coord.Grains.Placement;
 using Orleans.Coord.Jute;
@@ -10,6 +12,8 @@ namespace Orleans.Coord.Grains.Links;
 /// <summary>
 /// The link to one other member. It makes one grain call at a time, which takes everything that was queued during the
 /// one before. So envelopes arrive in order, calls carry batches under load, and a failed call reveals a broken link.
+/// A grain call costs more than a small write, so two messages that need no order go without a call of their own: the
+/// reply to entries carries their acknowledgement, and the news of a commit gets no reply.
 /// </summary>
 internal sealed class PeerLink(
     (ReplicaId Id, PeerIdentity Data) self,
@@ -17,7 +21,7 @@ internal sealed class PeerLink(
     IGrainFactory grains,
     ReplicaSilos silos,
     Func<ReplicaId, long?> keyOf,
-    IPeerObserver observer,
+    LocalReplica local,
     Action<ReplicaId, string> dropped,
     ILogger logger)
     : IThreadPoolWorkItem
@@ -26,7 +30,13 @@ internal sealed class PeerLink(
 
     // With more, a turn tells of so many sessions that other groups' heartbeats would wait.
     private const int MostSharedBytes = 512;
+
+    // A larger batch shows a load under which more entries should travel while the peer syncs.
+    private const int MostWaitingBytes = 4 << 10;
     private static readonly TimeSpan _retryDelay = TimeSpan.FromMilliseconds(50);
+
+    // The leader sends this member nothing more while a reply waits. After a slower sync, this member calls by itself.
+    private static readonly TimeSpan _longestReply = TimeSpan.FromMilliseconds(10);
 
     private readonly Lock _lock = new();
     private readonly JuteWriter _turn = new();
@@ -37,7 +47,14 @@ internal sealed class PeerLink(
     private bool _stopped;
     private bool _broken;
     private string? _refusal;
-    private bool _isTurnMoreThanHeartbeats;
+    private MessageRoles _turnRoles;
+    private MessageRoles _pendingRoles;
+
+    // Whether the reply to the last entries carried their acknowledgement. Then the peer's silo is newer than 0.6.0.
+    private bool _isAcknowledging;
+
+    // The reply to the peer's call, while it waits for this member's acknowledgement.
+    private TaskCompletionSource<byte[]?>? _reply;
 
     // Whether the peer has taken this member's last call, so that it knows this member's data.
     private volatile bool _isAdmitted;
@@ -55,7 +72,7 @@ internal sealed class PeerLink(
         if (_turn.Length + envelope.Length <= CoordLimits.MaxGrainQueueBytes)
         {
             _turn.WriteBuffer(envelope);
-            _isTurnMoreThanHeartbeats |= !HeartbeatEnvelopes.Include(envelope);
+            _turnRoles |= EnvelopeRoles.Of(envelope);
             return;
         }
 
@@ -70,13 +87,26 @@ internal sealed class PeerLink(
             return;
         }
 
-        bool isSmall = !_isTurnMoreThanHeartbeats && _turn.Length <= MostSharedBytes;
-        _isTurnMoreThanHeartbeats = false;
+        (MessageRoles roles, _turnRoles) = (_turnRoles, MessageRoles.None);
+        if (roles.HasFlag(MessageRoles.Acknowledgement) && Interlocked.Exchange(ref _reply, null) is { } reply)
+        {
+            // Other envelopes must keep their order, so a call is due anyway. It takes the acknowledgement too.
+            bool isAlone = roles == MessageRoles.Acknowledgement;
+            reply.SetResult(isAlone ? ReplyOfTurn() : null);
+            if (isAlone)
+            {
+                _turn.Clear(KeptBufferBytes);
+                return;
+            }
+        }
+
+        bool isSmall = roles == MessageRoles.Heartbeat && _turn.Length <= MostSharedBytes;
         lock (_lock)
         {
             bool fits = _pending.Length + _turn.Length <= CoordLimits.MaxGrainQueueBytes;
             if (!_stopped && fits)
             {
+                _pendingRoles = roles | (_pending.Length > 0 ? _pendingRoles : MessageRoles.None);
                 _pending.WriteRaw(_turn.Written);
             }
             else if (!fits)
@@ -95,7 +125,7 @@ internal sealed class PeerLink(
 
         if (isSmall && _isAdmitted && keyOf(peer) is { } key && Heartbeats?.To(key) is { } link)
         {
-            if ((_shared = TakeQueued()) is { } batch)
+            if ((_shared = TakeQueued(out _)) is { } batch)
             {
                 link.Send(this, key, self.Id, self.Data.Run, batch);
             }
@@ -104,6 +134,26 @@ internal sealed class PeerLink(
         }
 
         SendSoon();
+    }
+
+    /// <summary>
+    /// Takes this member's next acknowledgement away from the link, for the reply to the peer's call. The result is
+    /// null if none comes soon, or if the link sends it after all.
+    /// </summary>
+    public async Task<byte[]?> TakeAcknowledgementAsync()
+    {
+        // The peer drops a reply unless this link's calls have shown it this member's data.
+        if (!_isAdmitted)
+        {
+            return null;
+        }
+
+        var reply = new TaskCompletionSource<byte[]?>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Interlocked.Exchange(ref _reply, reply)?.SetResult(null);
+        await ((Task)reply.Task.WaitAsync(_longestReply)).ConfigureAwait(
+            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+        // Whoever takes it out of the field decides its result.
+        return Interlocked.CompareExchange(ref _reply, null, reply) == reply ? null : await reply.Task;
     }
 
     /// <summary>The shared link has made the call with this link's heartbeats.</summary>
@@ -157,22 +207,39 @@ internal sealed class PeerLink(
 
     private async Task SendQueuedAsync()
     {
-        while ((Interlocked.Exchange(ref _shared, null) ?? TakeQueued()) is { } batch)
+        MessageRoles roles = MessageRoles.Heartbeat;
+        while ((Interlocked.Exchange(ref _shared, null) ?? TakeQueued(out roles)) is { } batch)
         {
             Task gone = Volatile.Read(ref _gone).Task;
             try
             {
                 // Checked first, because Orleans would log each call that nobody takes, or hold it for a frozen silo.
                 long key = keyOf(peer) ?? throw new SiloUnavailableException("no active silo runs it");
-                Task call = CallAsync(GrainOf(key), batch);
+                INamespaceReplicaGrain grain = GrainOf(key);
+                if (roles == MessageRoles.Commit && _isAcknowledging)
+                {
+                    await grain.TellAsync(self.Id.Value, self.Data.Run, batch);
+                    continue;
+                }
+
+                bool waits = roles.HasFlag(MessageRoles.Entries) && batch.Length <= MostWaitingBytes;
+                Task<byte[]?> call = grain.ReceiveAsync(
+                    self.Id.Value, self.Data.Incarnation, self.Data.Generation, self.Data.Run, self.Data.LastIndex,
+                    batch, wantsAcknowledgement: waits);
                 if (await Task.WhenAny(call, gone) != call)
                 {
                     call.Ignore();
                     throw SiloGone();
                 }
 
-                await call;
+                byte[]? reply = await call;
                 Up();
+                _isAcknowledging = waits ? reply is not null : _isAcknowledging;
+                // An acknowledgement counts only if it is from data that this member has admitted.
+                if (reply is not null && local.HasAdmitted(peer, BinaryPrimitives.ReadUInt64BigEndian(reply)))
+                {
+                    ReplicaGrain.Deliver(local, peer, reply.AsMemory(sizeof(ulong)));
+                }
             }
             catch (Exception exception)
             {
@@ -183,8 +250,13 @@ internal sealed class PeerLink(
         }
     }
 
-    private Task CallAsync(INamespaceReplicaGrain grain, byte[] batch) => grain.ReceiveAsync(
-        self.Id.Value, self.Data.Incarnation, self.Data.Generation, self.Data.Run, self.Data.LastIndex, batch);
+    private byte[] ReplyOfTurn()
+    {
+        byte[] reply = new byte[sizeof(ulong) + _turn.Length];
+        BinaryPrimitives.WriteUInt64BigEndian(reply, self.Data.Run);
+        _turn.Written.CopyTo(reply.AsSpan(sizeof(ulong)));
+        return reply;
+    }
 
     private static SiloUnavailableException SiloGone() => new("its silo has ended");
 
@@ -204,10 +276,11 @@ internal sealed class PeerLink(
         return _grain;
     }
 
-    private byte[]? TakeQueued()
+    private byte[]? TakeQueued(out MessageRoles roles)
     {
         lock (_lock)
         {
+            roles = _pendingRoles;
             if (_pending.Length == 0)
             {
                 _sending = false;
@@ -226,7 +299,7 @@ internal sealed class PeerLink(
         if (!_broken)
         {
             _broken = true;
-            observer.Unreachable(peer);
+            local.Peers!.Unreachable(peer);
         }
     }
 
@@ -242,7 +315,7 @@ internal sealed class PeerLink(
 
     private void Down(Exception exception)
     {
-        _isAdmitted = false;
+        (_isAdmitted, _isAcknowledging) = (false, false);
         lock (_lock)
         {
             _pending.Clear();
@@ -260,6 +333,6 @@ internal sealed class PeerLink(
             LinkLog.Down(logger, peer, exception.Message.TrimEnd('.'));
         }
 
-        observer.Unreachable(peer);
+        local.Peers!.Unreachable(peer);
     }
 }

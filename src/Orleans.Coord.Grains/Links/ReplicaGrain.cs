@@ -26,32 +26,51 @@ internal sealed class ReplicaGrain(IGrainContext context)
 
     public Task Invoke(IIncomingGrainCallContext context) => GridKeys.OnlyFromSilos(context);
 
-    public Task ReceiveAsync(byte from, ulong incarnation, long generation, ulong run, long lastIndex, byte[] envelopes)
+    public async Task<byte[]?> ReceiveAsync(
+        byte from, ulong incarnation, long generation, ulong run, long lastIndex, byte[] envelopes,
+        bool wantsAcknowledgement)
     {
-        LocalReplica local = Local();
+        LocalReplica local = Local() ?? throw new ReplicaRefusedException(
+            $"Replica {(byte)this.GetPrimaryKeyLong()} does not run on this silo.");
         ReplicaId sender = Sender(local, from);
         var shown = new PeerIdentity(incarnation, generation, run, lastIndex);
-        return _shown.TryGetValue(from, out PeerIdentity last) && last == shown
-            ? Take(local, sender, shown, envelopes)
-            : MeetAsync(local, sender, shown, envelopes);
+        if (!_shown.TryGetValue(from, out PeerIdentity last) || last != shown)
+        {
+            await MeetAsync(local, sender, shown);
+        }
+
+        RequireAdmitted(local, sender, shown);
+        Task<byte[]?>? reply = wantsAcknowledgement ? local.Links?.LinkTo(sender)?.TakeAcknowledgementAsync() : null;
+        OffGrain.Run(() => Deliver(local, sender, envelopes));
+        return reply is null ? null : await reply;
+    }
+
+    public Task TellAsync(byte from, ulong run, byte[] envelopes)
+    {
+        var sender = new ReplicaId(from);
+        if (Local() is { } local && local.HasAdmitted(sender, run))
+        {
+            OffGrain.Run(() => Deliver(local, sender, envelopes));
+        }
+
+        return Task.CompletedTask;
     }
 
     // A new identity is written to the disk. If many members start at once, that would block the whole thread pool, and
     // with it the calls of all other namespaces.
-    private async Task MeetAsync(LocalReplica local, ReplicaId sender, PeerIdentity shown, byte[] envelopes)
+    private async Task MeetAsync(LocalReplica local, ReplicaId sender, PeerIdentity shown)
     {
         await Task.Factory.StartNew(
             () => local.Admit(sender, shown), CancellationToken.None, TaskCreationOptions.LongRunning,
             TaskScheduler.Default);
         _shown[sender.Value] = shown;
-        await Take(local, sender, shown, envelopes);
     }
 
     private static ReplicaId Sender(LocalReplica local, byte from) => from != 0 && from != local.Id.Value
         ? new ReplicaId(from)
         : throw new ReplicaRefusedException($"No other member of replica {local.Id}'s group has the id {from}.");
 
-    private static Task Take(LocalReplica local, ReplicaId sender, PeerIdentity shown, byte[] envelopes)
+    private static void RequireAdmitted(LocalReplica local, ReplicaId sender, PeerIdentity shown)
     {
         if (!local.Admit(sender, shown))
         {
@@ -61,23 +80,18 @@ internal sealed class ReplicaGrain(IGrainContext context)
                 + "directory, start it with its newest one, and nothing is lost. Only if its data are lost for "
                 + "good, add it under a new id.");
         }
-
-        OffGrain.Run(() => Deliver(local, sender, envelopes));
-        return Task.CompletedTask;
     }
 
     // Looked up each time: the member may have ended or moved.
-    private LocalReplica Local()
+    private LocalReplica? Local()
     {
         LocalReplica? member = _grid?.FindMember(this.GetPrimaryKeyLong());
         if (member is null)
         {
             // Members of namespaces come and go, and this kind of grain is never collected.
             this.DeactivateOnIdle();
-            throw new ReplicaRefusedException($"Replica {(byte)this.GetPrimaryKeyLong()} does not run on this silo.");
         }
-
-        if (!_endsWithMember)
+        else if (!_endsWithMember)
         {
             // When a namespace is deleted, no further call may come.
             _endsWithMember = true;

@@ -88,7 +88,7 @@ internal sealed class MemberHost(
             LargeBuffers = LargeBuffers.Shared,
             Failed = _ends.Token,
         };
-        _links!.Start(services, _identity, replica.Pump);
+        _links!.Start(services, _identity, Local);
     }
 
     /// <summary>Ends the grains' connections, because the replica is about to answer no more.</summary>

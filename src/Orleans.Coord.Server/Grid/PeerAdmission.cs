@@ -24,7 +24,7 @@ internal sealed class PeerAdmission(PeerMemory memory, GrainPeerTransport links)
 
     /// <summary>The replica as its grain sees it, with this object as its judge.</summary>
     public LocalReplica Guard(ReplicaId id, ReplicaPump pump) =>
-        new(id, pump) { Peers = pump, Admit = Admit, HasAdmitted = HasAdmitted };
+        new(id, pump) { Peers = pump, Links = links, Admit = Admit, HasAdmitted = HasAdmitted };
 
     /// <summary>Whether to take envelopes from a member.</summary>
     public bool Admit(ReplicaId peer, PeerIdentity shown)

@@ -29,8 +29,10 @@ public sealed class GrainAliasTests
                 {
                     if (member is MethodInfo method && method.GetCustomAttribute<AliasAttribute>() is { } alias)
                     {
-                        string arguments = string.Join(", ", method.GetParameters().Select(p => Name(p.ParameterType)));
-                        yield return $"{owner.Alias} {alias.Alias}({arguments}) {Name(method.ReturnType)}";
+                        foreach (string signature in Signatures(method))
+                        {
+                            yield return $"{owner.Alias} {alias.Alias}{signature}";
+                        }
                     }
                     else if (member.GetCustomAttribute<IdAttribute>() is { } id)
                     {
@@ -41,6 +43,20 @@ public sealed class GrainAliasTests
             }
         }
     }
+
+    // Orleans gives a missing argument its type's default, and a caller that expects no result ignores one.
+    private static IEnumerable<string> Signatures(MethodInfo method)
+    {
+        ParameterInfo[] all = method.GetParameters();
+        yield return Signature(all, method.ReturnType);
+        if (all is [.. var earlier, { DefaultValue: false }] && method.ReturnType.BaseType == typeof(Task))
+        {
+            yield return Signature(earlier, typeof(Task));
+        }
+    }
+
+    private static string Signature(ParameterInfo[] parameters, Type result) =>
+        $"({string.Join(", ", parameters.Select(one => Name(one.ParameterType)))}) {Name(result)}";
 
     private static string Name(Type type) => type.IsGenericType
         ? $"{type.Name.Split('`')[0]}<{string.Join(", ", type.GetGenericArguments().Select(Name))}>"

@@ -35,6 +35,28 @@ public sealed class MessageCodecTests
     }
 
     [Fact]
+    public void TheBytesTellAMessagesRole()
+    {
+        Message[] more =
+        [
+            new Append(A, B, Term, new(7), Term, default, default),
+            new Append(A, B, Term, new(7), Term, new(256), default),
+            new AppendResponse(A, B, Term, true, new(7), default, default),
+            new AppendResponse(A, B, Term, false, new(7), new(3), Term),
+        ];
+        Assert.All([.. Samples(), .. more], message => Assert.Equal(
+            message switch
+            {
+                Heartbeat or HeartbeatResponse => MessageRoles.Heartbeat,
+                Append { Entries.IsEmpty: false } => MessageRoles.Entries,
+                Append { LeaderCommit.Value: > 0 } => MessageRoles.Commit,
+                AppendResponse { Success: true } => MessageRoles.Acknowledgement,
+                _ => MessageRoles.Other,
+            },
+            MessageCodec.RoleOf(Write(message))));
+    }
+
+    [Fact]
     public void EveryKindHasASample()
     {
         int kinds = typeof(Message).Assembly.GetTypes().Count(type => type.IsSubclassOf(typeof(Message)));

@@ -78,6 +78,38 @@ public sealed class ReplicaGrainTests(TestGrid grid)
     }
 
     [Fact]
+    public async Task A_reply_carries_the_acknowledgement_and_the_news_of_a_commit_gets_no_reply()
+    {
+        (int carried, int told) = (0, 0);
+        await WriteUntilAsync(() => carried > 0 && told > 0, async call =>
+        {
+            await call.Invoke();
+            Interlocked.Add(ref carried, call.Result is byte[] ? 1 : 0);
+            Interlocked.Add(ref told, call.MethodName == nameof(INamespaceReplicaGrain.TellAsync) ? 1 : 0);
+        });
+    }
+
+    [Fact]
+    public async Task An_acknowledgement_of_data_that_were_not_admitted_is_dropped_and_the_write_goes_on()
+    {
+        Task<long[]> CountAsync() => Task.WhenAll(
+            grid.Members.Select(static member => member.Replica.AskAsync(static one => one.UntrueMessages)));
+        long[] before = await CountAsync();
+        int forged = 0;
+        await WriteUntilAsync(() => forged >= 4, async call =>
+        {
+            await call.Invoke();
+            if (call.Result is byte[])
+            {
+                // Another run, and bytes that the leader would count if it took them.
+                call.Result = new byte[] { 0, 0, 0, 0, 0, 0, 0, 7, 255, 255, 255, 255 };
+                Interlocked.Increment(ref forged);
+            }
+        });
+        Assert.Equal(before, await CountAsync());
+    }
+
+    [Fact]
     public async Task A_call_to_a_replica_reaches_the_silo_that_owns_it()
     {
         foreach (TestMember member in grid.Members)
@@ -194,6 +226,26 @@ public sealed class ReplicaGrainTests(TestGrid grid)
             }
         },
         "an answer");
+
+    private async Task WriteUntilAsync(Func<bool> isDone, Func<IIncomingGrainCallContext, Task> filter)
+    {
+        await using CoordClient writer = await grid.ConnectAsync(0);
+        grid.OnCall = call => call.Grain is ReplicaGrain ? filter(call) : call.Invoke();
+        try
+        {
+            await Eventually.TrueAsync(
+                async () =>
+                {
+                    await writer.CreateAsync("/small-", default, CreateMode.EphemeralSequential);
+                    return isDone();
+                },
+                "the calls between the members");
+        }
+        finally
+        {
+            grid.OnCall = null;
+        }
+    }
 
     private Task<long> UntrueAsync() => grid.Members[0].Replica.AskAsync(static replica => replica.UntrueMessages);
 

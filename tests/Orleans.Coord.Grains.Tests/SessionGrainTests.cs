@@ -105,8 +105,39 @@ public sealed class SessionGrainTests(TestGrid grid)
         byte[] first = Assert.Single(await ReadFramesAsync(grain, 1, 1));
         Assert.Equal(first, Assert.Single(await ReadFramesAsync(grain, 1, 1)));
         await grain.SendAsync(3, 2, CreateFrame(2, "/again-"));
-        await Assert.ThrowsAsync<ReplicaRefusedException>(() => ReadFramesAsync(grain, 1, 1));
+        Assert.Equal(NumberOf(first) + 1, NumberOf(Assert.Single(await ReadFramesAsync(grain, 1, 1))));
+        await Assert.ThrowsAsync<ReplicaRefusedException>(() => ReadFramesAsync(grain, 4, 1));
         await grain.CloseAsync();
+    }
+
+    [Fact]
+    public async Task An_answer_carries_the_reply_also_when_the_call_is_repeated_and_the_stream_leaves_it_out()
+    {
+        ISessionGrain grain = NewGrain();
+        (long batch, SessionOutput carried) = await CarryAsync(grain);
+        Assert.Equal(batch, carried.Number);
+        Assert.Equal(carried.Frames, (await grain.SendAsync(batch, batch - 1, ExistsFrame(), true)).Frames);
+
+        // The caller has not confirmed that output, so the next one must not overtake it.
+        Assert.Empty((await grain.SendAsync(batch + 1, batch - 1, ExistsFrame(), true)).Frames);
+        Assert.Equal(batch + 1, (await grain.ReceiveAsync(0).FirstAsync(one => one.Frames.Length > 0)).Number);
+        await grain.CloseAsync();
+    }
+
+    [Fact]
+    public async Task A_stream_that_ends_names_a_last_output_that_an_answer_carries()
+    {
+        ISessionGrain grain = NewGrain();
+        await grain.SendAsync(1, 0, ConnectFrame());
+        var welcome = new Welcome(Assert.Single(await ReadFramesAsync(grain, 0, 1)));
+        SessionOutput carried = (await CarryAsync(grain, batch: 1)).Output;
+        ISessionGrain second = NewGrain();
+        await second.SendAsync(1, 0, ConnectFrame(welcome.SessionId, welcome.Password));
+
+        SessionOutput last = await grain.ReceiveAsync(1).LastAsync();
+
+        Assert.Equal((carried.Number, 0), (last.Number, last.Frames.Length));
+        await second.CloseAsync();
     }
 
     [Fact]
@@ -131,6 +162,21 @@ public sealed class SessionGrainTests(TestGrid grid)
     private ISessionGrain NewGrain() => Factory(0).GetGrain<ISessionGrain>(Guid.NewGuid());
 
     private IGrainFactory Factory(int silo) => (IGrainFactory)grid.Silo(silo).GetService(typeof(IGrainFactory))!;
+
+    // On a busy machine a reply may be too late for its answer. Each batch has one output, so their numbers agree.
+    private static async Task<(long Batch, SessionOutput Output)> CarryAsync(ISessionGrain grain, long batch = 0)
+    {
+        SessionOutput output = default;
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                bool isFirst = ++batch == 1;
+                output = await grain.SendAsync(batch, batch - 1, isFirst ? ConnectFrame() : ExistsFrame(), !isFirst);
+                return output.Frames.Length > 0 || (await ReadFramesAsync(grain, batch - 1, 1)).Count == 0;
+            },
+            "an answer with a reply");
+        return (batch, output);
+    }
 
     private static async Task<List<byte[]>> ReadFramesAsync(ISessionGrain grain, long after, int count)
     {
@@ -175,6 +221,14 @@ public sealed class SessionGrainTests(TestGrid grid)
         writer.WriteString("world");
         writer.WriteString("anyone");
         writer.WriteInt(2);
+    });
+
+    private static byte[] ExistsFrame() => Frame(writer =>
+    {
+        writer.WriteInt(1);
+        writer.WriteInt((int)OpCode.Exists);
+        writer.WriteString("/");
+        writer.WriteBool(false);
     });
 
     private static byte[] Frame(Action<JuteWriter> body)

@@ -31,6 +31,9 @@ public sealed class TestGrid : IAsyncLifetime
     /// <summary>Changes the settings of each member.</summary>
     internal Func<CoordSettings, CoordSettings>? Configure { get; init; }
 
+    /// <summary>Filters the calls that reach the silos.</summary>
+    internal Func<IIncomingGrainCallContext, Task>? OnCall { get; set; }
+
     internal IReadOnlyList<TestMember> Members => _members;
 
     internal IClusterClient Client => _cluster!.Client;
@@ -74,6 +77,7 @@ public sealed class TestGrid : IAsyncLifetime
             TestMember member = _members[next++];
             silo.AddCoordGrains(member.Replicas).NameAfter(member.Replicas);
             silo.Services.AddSingleton<IGridSilo>(member);
+            silo.AddIncomingGrainCallFilter(call => OnCall?.Invoke(call) ?? call.Invoke());
         });
         _cluster = builder.Build();
         await _cluster.DeployAsync();

@@ -125,6 +125,38 @@ public sealed class SessionGrainTests(TestGrid grid)
     }
 
     [Fact]
+    public async Task The_stream_shows_signs_of_life_while_answers_carry_all_outputs()
+    {
+        ISessionGrain grain = NewGrain();
+        long batch = (await CarryAsync(grain)).Batch;
+        Task sign = grain.ReceiveAsync(batch).FirstAsync(static one => one.Frames.Length == 0).AsTask();
+
+        await Eventually.TrueAsync(
+            async () =>
+            {
+                batch = (await CarryAsync(grain, batch)).Batch;
+                return sign.IsCompletedSuccessfully;
+            },
+            "a sign of life");
+        await grain.CloseAsync();
+    }
+
+    [Fact]
+    public async Task A_large_reply_goes_through_the_stream()
+    {
+        await using CoordClient writer = await grid.ConnectAsync(0);
+        await writer.CreateAsync("/too-large-to-carry", new byte[100_000]);
+        ISessionGrain grain = NewGrain();
+        long batch = (await CarryAsync(grain)).Batch;
+
+        byte[] read = ReadFrame(OpCode.GetData, "/too-large-to-carry");
+        Assert.Empty((await grain.SendAsync(batch + 1, batch, read, wantsOutput: true)).Frames);
+
+        Assert.InRange(Assert.Single(await ReadFramesAsync(grain, batch, 1)).Length, 100_000, 101_000);
+        await grain.CloseAsync();
+    }
+
+    [Fact]
     public async Task A_stream_that_ends_names_a_last_output_that_an_answer_carries()
     {
         ISessionGrain grain = NewGrain();
@@ -223,11 +255,13 @@ public sealed class SessionGrainTests(TestGrid grid)
         writer.WriteInt(2);
     });
 
-    private static byte[] ExistsFrame() => Frame(writer =>
+    private static byte[] ExistsFrame() => ReadFrame(OpCode.Exists, "/");
+
+    private static byte[] ReadFrame(OpCode code, string path) => Frame(writer =>
     {
         writer.WriteInt(1);
-        writer.WriteInt((int)OpCode.Exists);
-        writer.WriteString("/");
+        writer.WriteInt((int)code);
+        writer.WriteString(path);
         writer.WriteBool(false);
     });
 

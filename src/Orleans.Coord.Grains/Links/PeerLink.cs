@@ -270,7 +270,7 @@ internal sealed class PeerLink(
         if (_grain is null || _grainKey != key)
         {
             _grain = grains.GetGrain<INamespaceReplicaGrain>(key);
-            _grainKey = key;
+            (_grainKey, _isAcknowledging) = (key, false);
         }
 
         return _grain;

@@ -24,7 +24,11 @@ internal sealed class ReplicaGrain(IGrainContext context)
 
     public IGrainContext GrainContext { get; } = context;
 
-    public Task Invoke(IIncomingGrainCallContext context) => GridKeys.OnlyFromSilos(context);
+    // Orleans logs a warning for each one-way call that throws, so a client could fill the log.
+    public Task Invoke(IIncomingGrainCallContext context) =>
+        !GridKeys.IsFromSilo(context) && context.MethodName == nameof(TellAsync)
+            ? Task.CompletedTask
+            : GridKeys.OnlyFromSilos(context);
 
     public async Task<byte[]?> ReceiveAsync(
         byte from, ulong incarnation, long generation, ulong run, long lastIndex, byte[] envelopes,

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Microsoft.Extensions.DependencyInjection;
 using Orleans.Concurrency;
@@ -27,8 +28,14 @@ internal sealed class SessionGrain
     private const ConfigureAwaitOptions QuietlyInTurn =
         ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
 
+    // On a slow link, a larger output might outlast the time limit of a batch's call.
+    private const int MostCarriedBytes = 64 << 10;
+
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
+
+    // While answers carry all outputs, the stream tells of one so often. The reader's time limit may be short.
+    private static readonly TimeSpan _longestSilence = TimeSpan.FromSeconds(2);
 
     // The caller sends nothing more while an answer waits, not even a ping. A later output goes through the stream.
     private static readonly TimeSpan _longestCarry = TimeSpan.FromMilliseconds(10);
@@ -44,9 +51,9 @@ internal sealed class SessionGrain
     private long _taken;
     private long _confirmed;
 
-    // The answer to the last batch if it may carry an output, and the number of that output. The stream leaves it out.
-    private Task<SessionOutput> _answer = _nothing;
+    // The number of the output that the answer to the last batch may carry, and that answer's wait for it.
     private long _carried;
+    private Task _carrying = Task.CompletedTask;
 
     public SessionGrain(IGrainContext context, LocalReplicas replicas, CallerSessions callers)
     {
@@ -92,7 +99,7 @@ internal sealed class SessionGrain
         if (number <= _taken)
         {
             // A socket's batch is repeated if it has waited long for room. The next one must wait too.
-            return number == 0 ? _nothing : _socket is null ? _answer : AnswerAfterAsync(_socket.Room);
+            return number == 0 ? _nothing : _socket is null ? CarryAsync() : AnswerAfterAsync(_socket.Room);
         }
 
         if (_connection is { IsClosed: true })
@@ -127,7 +134,7 @@ internal sealed class SessionGrain
         // An output that the caller lacks is on its way in the stream, and the answer must not overtake it.
         bool hasAll = _output.After(received)?.Newest == received;
         ReadOnlyMemory<byte> requests = number == 1 ? Connect(frames) : frames;
-        (_taken, _answer) = (number, _nothing);
+        _taken = number;
         if (!requests.IsEmpty)
         {
             _connection!.Post(requests, scan.Frames);
@@ -135,7 +142,13 @@ internal sealed class SessionGrain
 
         // Room may come only when the caller confirms outputs, so an answer that waits for it holds none back.
         Task room = _connection!.WaitForRoomAsync();
-        return wantsOutput && hasAll && room.IsCompleted ? _answer = CarryAsync(received) : AnswerAfterAsync(room);
+        if (!(wantsOutput && hasAll && room.IsCompleted))
+        {
+            return AnswerAfterAsync(room);
+        }
+
+        _carrying = WaitForOutputAsync(_carried = received + 1);
+        return CarryAsync();
     }
 
     public Task CloseAsync()
@@ -161,7 +174,7 @@ internal sealed class SessionGrain
     {
         RequirePlace();
         RequireOwner();
-        while (true)
+        for (long spokeAt = Stopwatch.GetTimestamp(); ;)
         {
             // The caller may have got outputs with answers, and confirmed them, before the stream has come to them.
             after = Math.Max(after, _confirmed);
@@ -169,9 +182,11 @@ internal sealed class SessionGrain
                 ?? throw new ReplicaRefusedException($"This silo does not have output {after}. Open another one.");
             if (after < newest)
             {
-                if (++after != _carried)
+                bool isCarried = IsCarried(++after);
+                if (!isCarried || Stopwatch.GetElapsedTime(spokeAt) > _longestSilence)
                 {
-                    yield return _output.Read(after);
+                    spokeAt = Stopwatch.GetTimestamp();
+                    yield return isCarried ? new SessionOutput(after, []) : _output.Read(after);
                 }
 
                 continue;
@@ -179,7 +194,7 @@ internal sealed class SessionGrain
 
             if (ended)
             {
-                if (after == _carried && after > _confirmed)
+                if (IsCarried(after))
                 {
                     // The last output may say why the connection has ended, so the caller must wait for it.
                     yield return new SessionOutput(after, []);
@@ -203,19 +218,26 @@ internal sealed class SessionGrain
         return await _nothing;
     }
 
-    private async Task<SessionOutput> CarryAsync(long received)
+    private async Task WaitForOutputAsync(long number)
     {
-        _carried = received + 1;
-        if (_output.After(received) is (long newest, false, Task changed) && newest == received)
+        if (_output.After(number - 1) is (long newest, false, Task changed) && newest < number)
         {
             await changed.WaitAsync(_longestCarry).ConfigureAwait(QuietlyInTurn);
         }
 
-        SessionOutput output = _output.Read(received + 1);
         // If it has not come, the stream sends it.
-        _carried = output.Frames.Length > 0 ? _carried : 0;
-        return output;
+        _carried = IsCarried(_carried) ? _carried : 0;
     }
+
+    // The output is read anew for each call, because no budget would count one that a finished task keeps.
+    private async Task<SessionOutput> CarryAsync()
+    {
+        await _carrying;
+        return IsCarried(_carried) ? _output.Read(_carried) : await _nothing;
+    }
+
+    private bool IsCarried(long number) =>
+        number == _carried && _output.Read(number).Frames.Length is > 0 and <= MostCarriedBytes;
 
     private void RequirePlace()
     {

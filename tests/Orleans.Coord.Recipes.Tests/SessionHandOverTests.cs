@@ -216,6 +216,23 @@ public sealed class SessionHandOverTests : WithOneServer, IDisposable
     }
 
     [Fact]
+    public async Task A_holder_that_has_waited_notices_a_delete_without_a_further_request()
+    {
+        await using CoordClient client = await ConnectAsync();
+        CoordHandle first = await new CoordLock(client, Path).AcquireAsync();
+        Task<CoordHandle> waiting = await WaitBehindAsync(client, 1);
+        Proxy.StallRequests();
+        Task release = first.DisposeAsync().AsTask();
+        CoordHandle second = await waiting.Soon();
+        CancellationToken lost = second.HandleLostToken;
+        await Other.DeleteAsync(second.Path);
+        await Eventually.TrueAsync(() => lost.IsCancellationRequested, "the holder was told");
+        Assert.Equal(SessionState.Connected, client.State);
+        Proxy.Resume();
+        await release.Soon();
+    }
+
+    [Fact]
     public async Task A_short_hold_causes_no_event_and_a_long_one_notices_a_delete_without_its_token()
     {
         const int Rounds = 100;

@@ -5,7 +5,7 @@ namespace Orleans.Coord.Recipes;
 /// <summary>
 /// An ephemeral znode that represents a held lock, lease or leadership. It is watched until it is released. Most locks
 /// are released at once, and a watch would cost each a request and an event. So the watch begins when somebody asks for
-/// one of the tokens, or after <see cref="WatchAfter"/>.
+/// one of the tokens, or after <see cref="WatchAfter"/>. Until then, the watch that it had as a waiter tells of a loss.
 /// </summary>
 internal sealed class HeldZnode : CoordHandle
 {
@@ -16,10 +16,11 @@ internal sealed class HeldZnode : CoordHandle
     private readonly Lock _gate = new();
     private readonly CancellationTokenSource _lost;
     private readonly CancellationTokenSource _revoked = new();
+    private readonly CancellationTokenSource _released = new();
     private readonly CancellationToken _revokedToken;
     private readonly ITimer? _watchLater;
     private int _isWatched;
-    private volatile CancellationTokenSource? _released;
+    private int _followsWait;
     private LineFront? _front;
     private bool _handsOver;
     private volatile Fence? _fence;
@@ -182,7 +183,7 @@ internal sealed class HeldZnode : CoordHandle
     {
         Hold?.End(isLost: !IsHeld);
         _watchLater?.Dispose();
-        _released?.Cancel();
+        _released.Cancel();
         Interlocked.Exchange(ref _front, null)?.Leave(this, handsOver: false);
         lock (_gate)
         {
@@ -233,7 +234,15 @@ internal sealed class HeldZnode : CoordHandle
             Cancel(_lost);
         }
 
-        BeginWatching();
+        if (token != Lost || ChangedSinceWait is not { IsCompleted: false } changed)
+        {
+            BeginWatching();
+        }
+        else if (Interlocked.Exchange(ref _followsWait, 1) == 0)
+        {
+            CancelIfDeleted(changed);
+        }
+
         return token;
     }
 
@@ -248,7 +257,6 @@ internal sealed class HeldZnode : CoordHandle
 
     private async Task WatchAsync()
     {
-        CancellationToken released = (_released = new()).Token;
         try
         {
             while (!IsReleased)
@@ -265,11 +273,7 @@ internal sealed class HeldZnode : CoordHandle
                     Cancel(_revoked);
                 }
 
-                // This loop needs the thread pool, so a delete by somebody else is told on a thread of its own.
-                _ = changed?.ContinueWith(
-                    CancelIfDeleted, released,
-                    TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.LongRunning,
-                    TaskScheduler.Default);
+                CancelIfDeleted(changed);
                 await (changed ?? Task.Delay(Refusals.Pause)).WaitAsync(Lost).ConfigureAwait(false);
             }
         }
@@ -283,13 +287,17 @@ internal sealed class HeldZnode : CoordHandle
         Cancel(_lost);
     }
 
-    private void CancelIfDeleted(Task<WatchEvent> changed)
-    {
-        if (changed.Result.Kind == WatchEventKind.Deleted)
+    // The thread pool may be blocked, so a delete by somebody else is told on a thread of its own.
+    private void CancelIfDeleted(Task<WatchEvent>? changed) => _ = changed?.ContinueWith(
+        fired =>
         {
-            Cancel(_lost);
-        }
-    }
+            if (fired.Result.Kind == WatchEventKind.Deleted)
+            {
+                Cancel(_lost);
+            }
+        },
+        _released.Token, TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.LongRunning,
+        TaskScheduler.Default);
 
     // Sets a watch if the server has room for one. A lack of room says nothing about the znode.
     private async Task<(ZnodeData? Node, Task<WatchEvent>? Changed)> ReadAsync(CancellationToken cancellationToken)

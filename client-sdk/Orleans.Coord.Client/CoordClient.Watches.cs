@@ -116,7 +116,7 @@ public sealed partial class CoordClient
         [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var buffer = new WatchBuffer(path, _root, _session.Options.WatchBufferCapacity);
-        await foreach (WatchEvent what in SignalsAsync(path, scope, buffer, cancellationToken).ConfigureAwait(false))
+        await foreach (WatchEvent what in SignalsAsync(path, [scope], buffer, cancellationToken).ConfigureAwait(false))
         {
             yield return what;
         }
@@ -130,7 +130,18 @@ public sealed partial class CoordClient
         string path, int capacity, out WatchBuffer buffer, CancellationToken cancellationToken)
     {
         buffer = new(path, _root, Math.Max(capacity, _session.Options.WatchBufferCapacity));
-        return SignalsAsync(path, WatchScope.Subtree, buffer, cancellationToken);
+        return SignalsAsync(path, [WatchScope.Subtree], buffer, cancellationToken);
+    }
+
+    /// <summary>
+    /// Like <see cref="WatchSubtreeAsync"/>, and also reports that the znode's children have changed. That event comes
+    /// even for a child that the session may not read. ZooKeeper before 3.9 cannot keep both watches.
+    /// </summary>
+    internal IAsyncEnumerable<WatchEvent> WatchBothScopesAsync(
+        string path, out WatchBuffer buffer, CancellationToken cancellationToken)
+    {
+        buffer = new(path, _root, _session.Options.WatchBufferCapacity);
+        return SignalsAsync(path, [WatchScope.Subtree, WatchScope.Znode], buffer, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -142,7 +153,7 @@ public sealed partial class CoordClient
     {
         // One waiting signal is enough: it stands for everything that happened before it is taken.
         var buffer = new WatchBuffer(path, _root, capacity: 1);
-        await foreach (WatchEvent _ in SignalsAsync(path, scope, buffer, cancellationToken).ConfigureAwait(false))
+        await foreach (WatchEvent _ in SignalsAsync(path, [scope], buffer, cancellationToken).ConfigureAwait(false))
         {
             // Skips the quiet time, because others' writes may have pushed it out of the history.
             sinceZxid = Math.Max(sinceZxid, buffer.QuietUntil);
@@ -267,23 +278,19 @@ public sealed partial class CoordClient
         }
     }
 
-    /// <summary>Sets a persistent watch that fills the buffer, and streams the buffer's events.</summary>
+    /// <summary>Sets persistent watches that fill the buffer, and streams the buffer's events.</summary>
     private async IAsyncEnumerable<WatchEvent> SignalsAsync(
-        string path, WatchScope scope, WatchBuffer buffer, [EnumeratorCancellation] CancellationToken cancellationToken)
+        string path, WatchScope[] scopes, WatchBuffer buffer,
+        [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         string serverPath = _root.ToServer(path);
-        Task<CoordResult<Nothing>>? queued = null;
-        _session.Watches.AddStream(
-            scope, serverPath, buffer, () => queued = SendAddWatch(serverPath, scope, buffer));
         try
         {
-            CoordResult<Nothing> added = await InsistAsync(() =>
+            foreach (WatchScope scope in scopes)
             {
-                Task<CoordResult<Nothing>> adding = queued ?? SendAddWatch(serverPath, scope, buffer);
-                queued = null;
-                return adding.WaitAsync(cancellationToken);
-            }).ConfigureAwait(false);
-            added.OrThrow(path);
+                (await AddWatchAsync(serverPath, scope, buffer, cancellationToken).ConfigureAwait(false)).OrThrow(path);
+            }
+
             await foreach (WatchEvent what in buffer.ReadAllAsync(cancellationToken).ConfigureAwait(false))
             {
                 yield return what;
@@ -291,8 +298,25 @@ public sealed partial class CoordClient
         }
         finally
         {
-            _session.Watches.RemoveStream(scope, serverPath, buffer, () => Unwatch(serverPath));
+            foreach (WatchScope scope in scopes)
+            {
+                _session.Watches.RemoveStream(scope, serverPath, buffer, () => Unwatch(serverPath));
+            }
         }
+    }
+
+    private Task<CoordResult<Nothing>> AddWatchAsync(
+        string serverPath, WatchScope scope, WatchBuffer buffer, CancellationToken cancellationToken)
+    {
+        Task<CoordResult<Nothing>>? queued = null;
+        _session.Watches.AddStream(
+            scope, serverPath, buffer, () => queued = SendAddWatch(serverPath, scope, buffer));
+        return InsistAsync(() =>
+        {
+            Task<CoordResult<Nothing>> adding = queued ?? SendAddWatch(serverPath, scope, buffer);
+            queued = null;
+            return adding.WaitAsync(cancellationToken);
+        });
     }
 
     private Task<CoordResult<Nothing>> SendAddWatch(string serverPath, WatchScope scope, WatchBuffer buffer) =>

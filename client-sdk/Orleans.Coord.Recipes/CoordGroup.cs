@@ -120,25 +120,30 @@ public sealed class CoordGroup : ICoordGroup
     private async IAsyncEnumerable<IReadOnlyList<GroupMember>> WatchMembersAsync(
         ICoordClient client, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
+        // Only a connected client knows what its server can do.
+        await client.WaitForConnectedAsync(cancellationToken).ConfigureAwait(false);
+        IAsyncEnumerable<IReadOnlyList<GroupMember>> lists = client.HasChangeHistory
+            ? new GroupStates(client, Path, names => TryReadAsync(client, names, cancellationToken))
+                .ReadAsync(cancellationToken)
+            : ReadAfterEachChangeAsync(client, cancellationToken);
+        await foreach (IReadOnlyList<GroupMember> members in lists.ConfigureAwait(false))
+        {
+            yield return members;
+        }
+    }
+
+    // ZooKeeper before 3.9 has no zxids in its events, and keeps only one kind of watch at a path.
+    private async IAsyncEnumerable<IReadOnlyList<GroupMember>> ReadAfterEachChangeAsync(
+        ICoordClient client, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
         await foreach (ZnodeChildren? children in
             client.WatchChildrenAsync(Path, cancellationToken).ConfigureAwait(false))
         {
-            if (children?.Names.Count > SortedChildren.ShortList && client.HasChangeHistory)
-            {
-                break;
-            }
-
             // If the list is out of date already, its watch has fired.
             if (await TryReadAsync(client, children?.Names, cancellationToken).ConfigureAwait(false) is { } members)
             {
                 yield return members;
             }
-        }
-
-        var large = new LargeGroup(client, Path, names => TryReadAsync(client, names, cancellationToken));
-        await foreach (IReadOnlyList<GroupMember> members in large.WatchAsync(cancellationToken).ConfigureAwait(false))
-        {
-            yield return members;
         }
     }
 

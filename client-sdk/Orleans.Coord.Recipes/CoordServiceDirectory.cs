@@ -55,8 +55,10 @@ public sealed class CoordServiceDirectory : ICoordServiceDirectory
     /// <param name="cancellationToken">Cancels the call.</param>
     public async Task<IReadOnlyList<ServiceInstance>> GetInstancesAsync(
         string service, CancellationToken cancellationToken = default) =>
-        Parse(await new CoordGroup(_source, ServicePath(service)).GetMembersAsync(cancellationToken)
-            .ConfigureAwait(false));
+        InstancesOf(
+            await new CoordGroup(_source, ServicePath(service)).GetMembersAsync(cancellationToken)
+                .ConfigureAwait(false),
+            Parse);
 
     /// <summary>
     /// Streams a service's instances: first the current list, then a new one whenever an instance comes, leaves or
@@ -69,33 +71,31 @@ public sealed class CoordServiceDirectory : ICoordServiceDirectory
         string service, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {
         var group = new CoordGroup(_source, ServicePath(service));
+        // A member that has not changed is the same object in each list, so it is parsed once.
+        ConditionalWeakTable<GroupMember, ServiceInstance?> parsed = [];
         await foreach (IReadOnlyList<GroupMember> members in
             group.WatchMembersAsync(cancellationToken).ConfigureAwait(false))
         {
-            yield return Parse(members);
+            yield return InstancesOf(members, member => parsed.GetValue(member, Parse));
         }
     }
 
     // Skips znodes that do not contain an instance. Somebody else has put them there.
-    private static List<ServiceInstance> Parse(IReadOnlyList<GroupMember> members)
-    {
-        var instances = new List<ServiceInstance>(members.Count);
-        foreach (GroupMember member in members)
-        {
-            try
-            {
-                if (JsonSerializer.Deserialize(member.Data.Span, ServiceJson.Default.ServiceInstance) is
-                    { Id: not null, Address.Length: > 0, Port: >= 0 and <= ushort.MaxValue } instance)
-                {
-                    instances.Add(instance);
-                }
-            }
-            catch (JsonException)
-            {
-            }
-        }
+    private static List<ServiceInstance> InstancesOf(
+        IReadOnlyList<GroupMember> members, Func<GroupMember, ServiceInstance?> parse) =>
+        [.. members.Select(parse).OfType<ServiceInstance>()];
 
-        return instances;
+    private static ServiceInstance? Parse(GroupMember member)
+    {
+        try
+        {
+            ServiceInstance? found = JsonSerializer.Deserialize(member.Data.Span, ServiceJson.Default.ServiceInstance);
+            return found is { Id: not null, Address.Length: > 0, Port: >= 0 and <= ushort.MaxValue } ? found : null;
+        }
+        catch (JsonException)
+        {
+            return null;
+        }
     }
 
     private string ServicePath(string service)

@@ -6,12 +6,13 @@ using System.Net.Sockets;
 
 namespace Orleans.Coord.Testing;
 
-/// <summary>Passes frames to the server and back; stalls or cuts them when told to, and counts watch events.</summary>
+/// <summary>Passes frames to the server and back; stalls or cuts them when told to, and counts them.</summary>
 public sealed class FaultProxy : IDisposable
 {
     private const int EventXid = -1;
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly ConcurrentDictionary<TcpClient, bool> _clients = [];
+    private readonly ConcurrentDictionary<int, int> _operations = [];
     private readonly string _host;
     private readonly int _port;
     private volatile TaskCompletionSource _requests = Open();
@@ -36,6 +37,9 @@ public sealed class FaultProxy : IDisposable
     /// <summary>How many connections are cut so; those made after them are not.</summary>
     public int MostCuts { get; set; } = int.MaxValue;
 
+    /// <summary>Once <see cref="Events"/> has reached this number, answers are held back; 0 for never.</summary>
+    public int StallAfterEvents { get; set; }
+
     /// <summary>How many watch events went to clients.</summary>
     public int Events => Volatile.Read(ref _events);
 
@@ -43,6 +47,9 @@ public sealed class FaultProxy : IDisposable
     public int Cuts => Volatile.Read(ref _cuts);
 
     public string Address => $"127.0.0.1:{((IPEndPoint)_listener.LocalEndpoint).Port}";
+
+    /// <summary>How many requests with this code came from clients. One that is held back counts too.</summary>
+    public int Requests(int operation) => _operations.GetValueOrDefault(operation);
 
     public void Dispose()
     {
@@ -134,6 +141,11 @@ public sealed class FaultProxy : IDisposable
     {
         while (await ReadFrameAsync(from) is { } frame)
         {
+            if (frame.Length >= 12)
+            {
+                _operations.AddOrUpdate(BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(8)), 1, (_, sent) => sent + 1);
+            }
+
             await _requests.Task;
             await to.WriteAsync(frame);
         }
@@ -151,9 +163,10 @@ public sealed class FaultProxy : IDisposable
                 return;
             }
 
-            if (BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(4)) == EventXid)
+            if (BinaryPrimitives.ReadInt32BigEndian(frame.AsSpan(4)) == EventXid
+                && Interlocked.Increment(ref _events) == StallAfterEvents)
             {
-                Interlocked.Increment(ref _events);
+                StallAnswers();
             }
 
             await to.WriteAsync(frame);

@@ -116,6 +116,18 @@ internal sealed class WatchBuffer(string path, Chroot root, int capacity)
         }
     }
 
+    /// <summary>Takes all events that wait.</summary>
+    public List<WatchEvent> TakeAll()
+    {
+        var events = new List<WatchEvent>();
+        while (TryTake(out WatchEvent what))
+        {
+            events.Add(what);
+        }
+
+        return events;
+    }
+
     // Only the first event that waits ends a quiet time.
     private void NoteQuiet(long until)
     {

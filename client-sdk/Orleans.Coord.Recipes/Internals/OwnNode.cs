@@ -234,7 +234,8 @@ internal static class OwnNode
                 {
                     await client.TryDeleteAsync(path).ConfigureAwait(false);
                 }
-                else if (await ReadOwnAsync(client, path).ConfigureAwait(false) is { } node
+                else if (!await TryDeleteByCzxidAsync(client, path, czxid).ConfigureAwait(false)
+                    && await ReadOwnAsync(client, path).ConfigureAwait(false) is { } node
                     && (czxid is null || node.Stat.Czxid == czxid || node.Stat.Czxid == 0))
                 {
                     // It might have been gone already, and another session's znode may have the same name.
@@ -270,6 +271,26 @@ internal static class OwnNode
         if (node is not null)
         {
             await DeleteAsync(client, node.Path).ConfigureAwait(false);
+        }
+    }
+
+    // Orleans.Coord compares the czxid itself, which saves a sync and a read. Returns false if the server cannot, or
+    // if the znode may not be read.
+    private static async Task<bool> TryDeleteByCzxidAsync(ICoordClient client, string path, long? czxid)
+    {
+        if (czxid is not > 0 || client is not CoordClient { HasKnownOutcomes: true })
+        {
+            return false;
+        }
+
+        try
+        {
+            await client.TryDeleteSameAsync(path, default(Stat) with { Czxid = czxid.Value }).ConfigureAwait(false);
+            return true;
+        }
+        catch (CoordException e) when (e.Code == CoordErrorCode.NoAuth)
+        {
+            return false;
         }
     }
 

@@ -9,8 +9,8 @@ namespace Orleans.Coord.Recipes;
 /// </summary>
 internal sealed class SortedChildren(string path, IComparer<string> order)
 {
-    /// <summary>Up to this length, a list is as cheap to read as its changes.</summary>
-    public const int ShortList = 32;
+    // Up to this length, a list is as cheap to read as its changes.
+    private const int ShortList = 32;
 
     private volatile Known? _known;
     private volatile Watch? _watch;

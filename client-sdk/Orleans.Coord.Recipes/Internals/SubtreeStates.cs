@@ -31,13 +31,13 @@ internal sealed class SubtreeStates(ICoordClient client, string path, int maxZno
             : client.WatchAsync(path, WatchScope.Subtree, cancellationToken);
         await foreach (WatchEvent first in events.ConfigureAwait(false))
         {
-            Note([first, .. TakeAll(waiting)]);
+            Note([first, .. waiting?.TakeAll() ?? []]);
             ImmutableSortedDictionary<string, ZnodeData>? lastWhole = null;
             while (_isAllStale || _stale.Count > 0)
             {
                 bool isWhole = _isAllStale;
                 await RefreshAsync(cancellationToken).ConfigureAwait(false);
-                List<WatchEvent> later = TakeAll(waiting);
+                List<WatchEvent> later = waiting?.TakeAll() ?? [];
                 (bool isReal, List<WatchEvent> missed) = Compare(later);
                 // If connections break during each whole read, events prove nothing. Two equal reads in a row do.
                 isReal |= isWhole && lastWhole is not null && StatsOf(lastWhole).SequenceEqual(StatsOf(_copy));
@@ -56,17 +56,6 @@ internal sealed class SubtreeStates(ICoordClient client, string path, int maxZno
 
     private static IEnumerable<(string, Stat)> StatsOf(ImmutableSortedDictionary<string, ZnodeData> znodes) =>
         znodes.Select(static znode => (znode.Key, znode.Value.Stat));
-
-    private static List<WatchEvent> TakeAll(WatchBuffer? waiting)
-    {
-        var events = new List<WatchEvent>();
-        while (waiting is not null && waiting.TryTake(out WatchEvent what))
-        {
-            events.Add(what);
-        }
-
-        return events;
-    }
 
     private void Note(List<WatchEvent> events)
     {

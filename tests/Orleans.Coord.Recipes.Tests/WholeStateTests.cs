@@ -75,6 +75,40 @@ public sealed class WholeStateTests : WithOneServer
     }
 
     [Fact]
+    public async Task A_group_shows_its_real_lists_in_order_while_names_return_and_connections_break()
+    {
+        Acl[] hidden = [new(Permissions.Write, "world", "anyone")];
+        var random = new Random(1);
+        SortedDictionary<string, string> group = [];
+        List<string> real = [""];
+        await Other.CreateAsync("/g");
+        Task<List<string>> seen = Source.CreateGroup("/g").WatchMembersAsync()
+            .Select(static list => string.Concat(list.Select(static member => member.Id + Text(member.Data))))
+            .TakeWhile(static list => !list.Contains('z', StringComparison.Ordinal)).ToListAsync().AsTask();
+        for (int i = 1; i <= 5 * Rounds; i++)
+        {
+            CoordTransaction change = Other.CreateTransaction();
+            foreach (char name in random.GetItems<char>("abcdefghij", random.Next(1, 4)))
+            {
+                bool isHidden = name == 'a';
+                _ = group.Remove($"{name}") ? change.Delete($"/g/{name}") : change.Create(
+                    $"/g/{name}", Bytes(group[$"{name}"] = isHidden ? "" : $"{i}"), acl: isHidden ? hidden : null);
+            }
+
+            await change.CommitAsync();
+            real.Add(string.Concat(group.Select(static member => member.Key + member.Value)));
+            if (i % Rounds == 0)
+            {
+                Server.DropConnections(Source.Current.SessionId);
+            }
+        }
+
+        await Other.CreateAsync("/g/z");
+        int at = 0;
+        Assert.All(await seen.Soon(), list => Assert.NotEqual(-1, at = real.IndexOf(list, at)));
+    }
+
+    [Fact]
     public async Task A_group_whose_member_is_replaced_never_looks_empty()
     {
         await Other.EnsurePathAsync("/g/0");

@@ -122,13 +122,37 @@ public sealed class CoordGroup : ICoordGroup
     {
         // Only a connected client knows what its server can do.
         await client.WaitForConnectedAsync(cancellationToken).ConfigureAwait(false);
-        IAsyncEnumerable<IReadOnlyList<GroupMember>> lists = client.HasChangeHistory
-            ? new GroupStates(client, Path, names => TryReadAsync(client, names, cancellationToken))
-                .ReadAsync(cancellationToken)
-            : ReadAfterEachChangeAsync(client, cancellationToken);
-        await foreach (IReadOnlyList<GroupMember> members in lists.ConfigureAwait(false))
+        if (client.HasChangeHistory)
+        {
+            var states = new GroupStates(client, Path, names => TryReadAsync(client, names, cancellationToken));
+            IAsyncEnumerator<IReadOnlyList<GroupMember>> lists =
+                states.ReadAsync(cancellationToken).GetAsyncEnumerator(cancellationToken);
+            await using (lists.ConfigureAwait(false))
+            {
+                while (await HasNextAsync(lists).ConfigureAwait(false))
+                {
+                    yield return lists.Current;
+                }
+            }
+        }
+
+        await foreach (IReadOnlyList<GroupMember> members in
+            ReadAfterEachChangeAsync(client, cancellationToken).ConfigureAwait(false))
         {
             yield return members;
+        }
+
+        // A server that is short of watches may still have room for the single one of the other way.
+        static async Task<bool> HasNextAsync(IAsyncEnumerator<IReadOnlyList<GroupMember>> lists)
+        {
+            try
+            {
+                return await lists.MoveNextAsync().ConfigureAwait(false);
+            }
+            catch (CoordException e) when (e.Code == CoordErrorCode.ThrottledOp)
+            {
+                return false;
+            }
         }
     }
 

@@ -98,7 +98,7 @@ public sealed class SessionLinkTests
 
         public Task<Call> NextCallAsync() => _calls.Reader.ReadAsync().AsTask().Soon();
 
-        public Task StreamAsync(SessionOutput output) => Task.Run(() => _stream.Writer.TryWrite(output));
+        public Task<bool> StreamAsync(SessionOutput output) => Task.Run(() => _stream.Writer.TryWrite(output));
 
         public void End() => _stream.Writer.Complete();
 

@@ -1,4 +1,5 @@
 using Orleans.Coord.Jute;
+using Orleans.Coord.Server;
 
 namespace Orleans.Coord.Recipes.Tests;
 
@@ -98,6 +99,44 @@ public sealed class GroupWatchTests : WithOneServer, IDisposable
             lists, Other.CreateTransaction().Delete("/g/m0").Create("/g/successor"));
         Proxy.Resume();
         await SeesTheGroupAsync(lists, next);
+    }
+
+    [Fact]
+    public async Task A_transaction_that_ends_with_new_data_shows_whole()
+    {
+        await FillAsync(2);
+        await using CoordDataSource watcher = NewWatcher();
+        await using IAsyncEnumerator<IReadOnlyList<GroupMember>> lists = await WatchAsync(watcher);
+        Task<bool> next = await InterruptAsync(
+            lists, Other.CreateTransaction().Delete("/g/m0").Set("/g/m1", Bytes("changed")));
+        Proxy.Resume();
+        await SeesTheGroupAsync(lists, next);
+    }
+
+    [Fact]
+    public async Task A_member_that_was_private_shows_its_data_in_the_next_list()
+    {
+        await FillAsync(1);
+        await Other.CreateAsync("/g/private", Bytes("late"), acl: [new(Permissions.Admin, "world", "anyone")]);
+        await using CoordDataSource watcher = NewWatcher();
+        await using IAsyncEnumerator<IReadOnlyList<GroupMember>> lists = await WatchAsync(watcher);
+        await Other.SetAclAsync("/g/private", [new(Permissions.All, "world", "anyone")]);
+        await Other.DeleteAsync("/g/m0");
+        await SeesTheGroupAsync(lists);
+    }
+
+    [Fact]
+    public async Task A_server_with_room_for_one_watch_still_serves_a_watcher()
+    {
+        await using CoordTestServer server =
+            await CoordTestServer.StartAsync(static options => options.Settings["MaxWatches"] = "1");
+        await using CoordDataSource source = server.CreateDataSource(PatientClient.Configure);
+        await (await source.GetAsync()).CreateAsync("/g");
+        await using IAsyncEnumerator<IReadOnlyList<GroupMember>> lists =
+            source.CreateGroup("/g").WatchMembersAsync().GetAsyncEnumerator();
+        Assert.Empty(await lists.NextAsync());
+        await source.Current.CreateAsync("/g/new");
+        Assert.Single(await lists.NextAsync());
     }
 
     [Fact]

@@ -19,6 +19,9 @@ internal sealed class GroupStates(
     // The names that have changed since the last list, and whether each is there afterwards.
     private readonly Dictionary<string, bool> _changes = new(StringComparer.Ordinal);
 
+    // The names that this session could not read. No event tells of a new right, so each round tries them again.
+    private readonly HashSet<string> _unread = new(StringComparer.Ordinal);
+
     // The group's czxid, pzxid and cversion at the last list, and after the changes. They are 0 if it is missing.
     private Stat? _shown;
     private Stat _expected;
@@ -95,6 +98,11 @@ internal sealed class GroupStates(
             return false;
         }
 
+        foreach (string name in _unread)
+        {
+            _changes.TryAdd(name, true);
+        }
+
         Task<IReadOnlyList<GroupMember>?> reading;
         Task<Stat>? looking;
         using (new RequestBatch(client))
@@ -128,11 +136,17 @@ internal sealed class GroupStates(
             return false;
         }
 
-        return !later.Exists(what => what.Zxid <= 0 || (what.Zxid == _expected.Pzxid && IsJoinOrLeave(what)));
+        // The rest of the last transaction may also be new data, which alone would cause no further round.
+        bool isHalf = later.Exists(what => what.Zxid == _expected.Pzxid && what.Zxid > _caughtUpTo && IsOfMember(what));
+        _isDue |= isHalf;
+        return !isHalf && !later.Exists(static what => what.Zxid <= 0);
     }
 
     private void Show(IReadOnlyList<GroupMember> found)
     {
+        _unread.Clear();
+        _unread.UnionWith(_changes.Where(static name => name.Value).Select(static name => name.Key));
+        _unread.ExceptWith(found.Where(static member => member.FencingToken > 0).Select(static member => member.Id));
         foreach (GroupMember member in found)
         {
             _members[member.Id] = member;
@@ -201,6 +215,7 @@ internal sealed class GroupStates(
     {
         ZnodeChildren? all = await client.ListAsync(path, cancellationToken).ConfigureAwait(false);
         _expected = all?.Stat ?? default;
+        _unread.Clear();
         _changes.Clear();
         foreach (string name in _members.Keys)
         {

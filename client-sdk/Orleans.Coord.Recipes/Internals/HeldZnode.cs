@@ -295,6 +295,11 @@ internal sealed class HeldZnode : CoordHandle
             {
                 Cancel(_lost);
             }
+            else
+            {
+                // Another event may have used up the waiter's watch.
+                BeginWatching();
+            }
         },
         _released.Token, TaskContinuationOptions.OnlyOnRanToCompletion | TaskContinuationOptions.LongRunning,
         TaskScheduler.Default);

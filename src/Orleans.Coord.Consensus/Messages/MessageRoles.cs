@@ -1,6 +1,6 @@
 namespace Orleans.Coord.Consensus;
 
-/// <summary>What messages are for, as far as their transport cares. A batch has the roles of all its messages.</summary>
+/// <summary>What a message is for, as far as its transport cares. A batch has the roles of all its messages.</summary>
 [Flags]
 internal enum MessageRoles
 {

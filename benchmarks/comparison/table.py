@@ -124,7 +124,7 @@ def restart_cells(results):
 
 def latency_cells(results):
     """The headers and one row per group: a single write beside the physical limit."""
-    return ["µs", "sync and round trips", "set, p50", "ratio", "sync, p99.9", "set, p99.9"], [
+    return ["one write, µs", "its sync and round trips", "set, p50", "ratio", "sync, p99.9", "set, p99.9"], [
         [f"{row['host']}, {row['members']} member{'s' * (row['members'] > 1)}", f"{row['limitUs']:,.0f}",
          f"{row['p50Us']:,.0f}", f"{row['ratio']:.2f}", f"{row['syncP999Us']:,.0f}", f"{row['p999Us']:,.0f}"]
         for row in results]

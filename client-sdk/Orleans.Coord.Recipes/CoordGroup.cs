@@ -142,7 +142,7 @@ public sealed class CoordGroup : ICoordGroup
             yield return members;
         }
 
-        // A server that is short of watches may still have room for the single one of the other way.
+        // A server that is short of watches may still have room for the one watch of ReadAfterEachChangeAsync.
         static async Task<bool> HasNextAsync(IAsyncEnumerator<IReadOnlyList<GroupMember>> lists)
         {
             try

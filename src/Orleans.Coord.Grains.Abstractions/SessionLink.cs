@@ -144,9 +144,13 @@ internal sealed class SessionLink(ISessionGrain grain)
         for (bool isBusy = false; await coming.ConfigureAwait(false) is { } batch;)
         {
             // If batches queue up, the next one should not wait for the replies to this one.
-            TaskCompletionSource? answered = isBusy || take is null ? null : _answered = new();
-            SessionOutput output =
-                await SendBatchAsync(++_sent, batch, answered is not null, cancelled).ConfigureAwait(false);
+            bool wantsOutput = take is not null && !isBusy;
+            if (wantsOutput)
+            {
+                _answered = new();
+            }
+
+            SessionOutput output = await SendBatchAsync(++_sent, batch, wantsOutput, cancelled).ConfigureAwait(false);
             RequestContext.Remove(GatewayConnections.ContextKey);
             coming = next().AsTask();
             isBusy = coming.IsCompleted;
@@ -156,7 +160,7 @@ internal sealed class SessionLink(ISessionGrain grain)
                 await TakeAsync(output, take!, cancelled).ConfigureAwait(false);
             }
 
-            answered?.SetResult();
+            _answered.TrySetResult();
         }
     }
 
@@ -193,7 +197,9 @@ internal sealed class SessionLink(ISessionGrain grain)
                     cancelled.ThrowIfCancellationRequested();
                     (failures, isTaking) = (0, true);
                     Task answered = _answered.Task;
-                    if (output.Number - Math.Sign(output.Frames.Length) > Volatile.Read(ref _received))
+                    // A sign of life has the number of the last output that was sent.
+                    long previous = output.Frames.Length == 0 ? output.Number : output.Number - 1;
+                    if (previous > Volatile.Read(ref _received))
                     {
                         // The stream has overtaken an answer that carries an earlier output.
                         await answered.WaitAsync(cancelled).ConfigureAwait(false);

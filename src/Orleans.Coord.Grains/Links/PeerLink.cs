@@ -12,8 +12,8 @@ namespace Orleans.Coord.Grains.Links;
 /// <summary>
 /// The link to one other member. It makes one grain call at a time, which takes everything that was queued during the
 /// one before. So envelopes arrive in order, calls carry batches under load, and a failed call reveals a broken link.
-/// A grain call costs more than a small write, so two messages that need no order go without a call of their own: the
-/// reply to entries carries their acknowledgement, and the news of a commit gets no reply.
+/// A grain call costs more than a small write, so two kinds of message that need no order take a cheaper way: the reply
+/// to entries carries their acknowledgement, and the news of a commit is a one-way call.
 /// </summary>
 internal sealed class PeerLink(
     (ReplicaId Id, PeerIdentity Data) self,
@@ -90,14 +90,15 @@ internal sealed class PeerLink(
         (MessageRoles roles, _turnRoles) = (_turnRoles, MessageRoles.None);
         if (roles.HasFlag(MessageRoles.Acknowledgement) && Interlocked.Exchange(ref _reply, null) is { } reply)
         {
-            // Other envelopes must keep their order, so a call is due anyway. It takes the acknowledgement too.
-            bool isAlone = roles == MessageRoles.Acknowledgement;
-            reply.SetResult(isAlone ? ReplyOfTurn() : null);
-            if (isAlone)
+            if (roles == MessageRoles.Acknowledgement)
             {
+                reply.SetResult(ReplyOfTurn());
                 _turn.Clear(KeptBufferBytes);
                 return;
             }
+
+            // Other envelopes must keep their order, so a call is due anyway. It takes the acknowledgement too.
+            reply.SetResult(null);
         }
 
         bool isSmall = roles == MessageRoles.Heartbeat && _turn.Length <= MostSharedBytes;
@@ -152,7 +153,7 @@ internal sealed class PeerLink(
         Interlocked.Exchange(ref _reply, reply)?.SetResult(null);
         await ((Task)reply.Task.WaitAsync(_longestReply)).ConfigureAwait(
             ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        // Whoever takes it out of the field decides its result.
+        // If the turn has taken the reply out of the field meanwhile, the turn sets its result.
         return Interlocked.CompareExchange(ref _reply, null, reply) == reply ? null : await reply.Task;
     }
 
@@ -234,7 +235,11 @@ internal sealed class PeerLink(
 
                 byte[]? reply = await call;
                 Up();
-                _isAcknowledging = waits ? reply is not null : _isAcknowledging;
+                if (waits)
+                {
+                    _isAcknowledging = reply is not null;
+                }
+
                 // An acknowledgement counts only if it is from data that this member has admitted.
                 if (reply is not null && local.HasAdmitted(peer, BinaryPrimitives.ReadUInt64BigEndian(reply)))
                 {

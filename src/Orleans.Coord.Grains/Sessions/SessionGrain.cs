@@ -34,7 +34,7 @@ internal sealed class SessionGrain
     // Shows the reader that the stream is alive. Orleans drops a stream that nobody has read for half a minute.
     private static readonly TimeSpan _keepAlive = TimeSpan.FromSeconds(10);
 
-    // While answers carry all outputs, the stream tells of one so often. The reader's time limit may be short.
+    // While answers carry all outputs, the stream sends signs of life, or the reader's poll would time out.
     private static readonly TimeSpan _longestSilence = TimeSpan.FromSeconds(2);
 
     // The caller sends nothing more while an answer waits, not even a ping. A later output goes through the stream.
@@ -93,13 +93,19 @@ internal sealed class SessionGrain
         RequirePlace();
         RequireOwner();
         _connection ??= _socket is null ? Open() : null;
-        _output.Forget(_confirmed = Math.Max(_confirmed, received));
+        _confirmed = Math.Max(_confirmed, received);
+        _output.Forget(_confirmed);
         _connection?.CountOutput();
         _socket?.CountOutput();
         if (number <= _taken)
         {
+            if (number == 0)
+            {
+                return _nothing;
+            }
+
             // A socket's batch is repeated if it has waited long for room. The next one must wait too.
-            return number == 0 ? _nothing : _socket is null ? CarryAsync() : AnswerAfterAsync(_socket.Room);
+            return _socket is null ? CarryAsync() : AnswerAfterAsync(_socket.Room);
         }
 
         if (_connection is { IsClosed: true })
@@ -147,7 +153,8 @@ internal sealed class SessionGrain
             return AnswerAfterAsync(room);
         }
 
-        _carrying = WaitForOutputAsync(_carried = received + 1);
+        _carried = received + 1;
+        _carrying = WaitForOutputAsync(_carried);
         return CarryAsync();
     }
 
@@ -225,8 +232,11 @@ internal sealed class SessionGrain
             await changed.WaitAsync(_longestCarry).ConfigureAwait(QuietlyInTurn);
         }
 
-        // If it has not come, the stream sends it.
-        _carried = IsCarried(_carried) ? _carried : 0;
+        if (!IsCarried(_carried))
+        {
+            // The output is late or large, so the stream sends it.
+            _carried = 0;
+        }
     }
 
     // The output is read anew for each call, because no budget would count one that a finished task keeps.

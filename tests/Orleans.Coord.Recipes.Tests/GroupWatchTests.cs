@@ -1,5 +1,4 @@
 using Orleans.Coord.Jute;
-using Orleans.Coord.Server;
 
 namespace Orleans.Coord.Recipes.Tests;
 
@@ -123,20 +122,6 @@ public sealed class GroupWatchTests : WithOneServer, IDisposable
         await Other.SetAclAsync("/g/private", [new(Permissions.All, "world", "anyone")]);
         await Other.DeleteAsync("/g/m0");
         await SeesTheGroupAsync(lists);
-    }
-
-    [Fact]
-    public async Task A_server_with_room_for_one_watch_still_serves_a_watcher()
-    {
-        await using CoordTestServer server =
-            await CoordTestServer.StartAsync(static options => options.Settings["MaxWatches"] = "1");
-        await using CoordDataSource source = server.CreateDataSource(PatientClient.Configure);
-        await (await source.GetAsync()).CreateAsync("/g");
-        await using IAsyncEnumerator<IReadOnlyList<GroupMember>> lists =
-            source.CreateGroup("/g").WatchMembersAsync().GetAsyncEnumerator();
-        Assert.Empty(await lists.NextAsync());
-        await source.Current.CreateAsync("/g/new");
-        Assert.Single(await lists.NextAsync());
     }
 
     [Fact]

@@ -65,7 +65,7 @@ internal static class Silos
     public static async Task<bool> OwnsAsync(IHost host)
     {
         HealthReport health = await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
-        return health.Entries.Values.Single().Data.GetValueOrDefault("isOwner") is true;
+        return health.Entries.Values.Any(static check => check.Data.GetValueOrDefault("isOwner") is true);
     }
 
     public static int Number(string text) => int.Parse(text, CultureInfo.InvariantCulture);

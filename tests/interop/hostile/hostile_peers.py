@@ -311,8 +311,9 @@ def test_other_list():
         three.start(f"Coord:Members={two.member},{three.member}")
         group.wait(lambda: two.says("member 3 began with the members 2,3, but this member's with 1,2,3")
                    or three.says("began with the members 1,2,3, but this member's with 2,3"), "it to be told")
-        group.wait(lambda: {one.mode(), two.mode()} == {"leader", "follower"}, "the others to serve")
-        assert three.mode() not in ("leader", "follower")
+        # A tree begins only with all its first members, so the others wait for the third.
+        group.wait(lambda: one.says("has had no leader") and two.says("has had no leader"), "the others to wait")
+        assert not {silo.mode() for silo in (one, two, three)} & {"leader", "follower"}
         three.stop()
         shutil.rmtree(three.data)
         three.start()

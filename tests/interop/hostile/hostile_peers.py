@@ -434,12 +434,12 @@ def test_missing_mounts():
             silo.data.rename(group.folder / f"unmounted-{silo.number}")
         for silo in wiped:
             silo.start()
-        group.wait(lambda: all(silo.says("takes no part in the group") for silo in wiped), "both to stay out")
+        group.wait(lambda: all(silo.says("has no data, and cannot join") for silo in wiped), "both to stay out")
         group.wait(lambda: not any(silo.mode() in ("leader", "follower") for silo in wiped), "neither to serve")
         for silo in wiped:
             silo.kill()
         for silo in wiped:
-            shutil.rmtree(silo.data)
+            shutil.rmtree(silo.data, ignore_errors=True)
             (group.folder / f"unmounted-{silo.number}").rename(silo.data)
             silo.start()
         group.serve()

@@ -56,10 +56,10 @@ public sealed partial class TcpPeerTransport
             : Admission.Refused;
     }
 
-    private void HeardOf(Hello hello, EndPoint? remote)
+    private void HeardOf(Hello hello, Admission judgedAs, EndPoint? remote)
     {
         int value = hello.From.Value;
-        if (Volatile.Read(ref _linkOf[value]) is { IsGuest: false } link)
+        if (judgedAs == Admission.Peer && Volatile.Read(ref _linkOf[value]) is { IsGuest: false } link)
         {
             link.Wake();
             return;
@@ -67,7 +67,14 @@ public sealed partial class TcpPeerTransport
 
         lock (_changing)
         {
-            bool admit = remote is IPEndPoint && AdmissionOf(hello.From) == Admission.Guest;
+            // The members may have changed during the greeting, when this link could not be dropped yet.
+            if (AdmissionOf(hello.From) != judgedAs)
+            {
+                _incoming!.Drop(hello.From);
+                return;
+            }
+
+            bool admit = remote is IPEndPoint && judgedAs == Admission.Guest;
             if (!admit || _stopping.IsCancellationRequested)
             {
                 return;

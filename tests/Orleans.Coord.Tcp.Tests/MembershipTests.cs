@@ -113,6 +113,35 @@ public sealed class MembershipTests
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_member_that_leaves_or_joins_during_its_greeting_has_to_greet_again(bool leaves)
+    {
+        PeerTransportOptions options = Member.Configure(2)[0];
+        var none = new Dictionary<ReplicaId, DnsEndPoint>();
+        TcpPeerTransport? transport = null;
+        await using var member = new Member(options with
+        {
+            Peers = leaves ? options.Peers : none,
+            AdmitGuests = !leaves,
+
+            // The answer to a greeting asks for this, after the verdict.
+            LastIndex = () =>
+            {
+                transport?.SetPeers(leaves ? none : options.Peers, Nobody);
+                return 0;
+            },
+        });
+        transport = member.Start().Transport;
+
+        using RawPeer peer = await RawPeer.DialAsync(transport.EndPoint);
+        await peer.SendAsync((RawPeer.HelloOf(2, 1, 7) with { Port = 1 }).Encode());
+        Assert.Equal(Verdict.Welcome, (await peer.ReadHelloAsync()).Verdict);
+        await peer.ReadToEndAsync();
+        await Eventually.TrueAsync(() => member.Log.Has(214, "it is no longer a member"), "its link is dropped");
+    }
+
+    [Theory]
     [InlineData(false, false)]
     [InlineData(true, false)]
     [InlineData(false, true)]

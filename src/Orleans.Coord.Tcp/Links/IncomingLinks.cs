@@ -12,7 +12,8 @@ namespace Orleans.Coord.Tcp;
 /// The links that bring the envelopes of the other members. Each member has one such link, its newest: an older one may
 /// be dead without either side knowing.
 /// </summary>
-internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer, Action<Hello, EndPoint?> heardOf)
+internal sealed class IncomingLinks(
+    PeerContext context, IPeerObserver observer, Action<Hello, Admission, EndPoint?> heardOf)
 {
     private readonly ConcurrentDictionary<ReplicaId, NumberedLink> _links = new();
     private readonly ConcurrentDictionary<NetworkStream, Task> _serving = new();
@@ -117,7 +118,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         await registered;
         try
         {
-            if (await GreetAsync(newcomer, stopping) is var (stream, hello))
+            if (await GreetAsync(newcomer, stopping) is var (stream, hello, admission))
             {
                 ReplicaId peer = hello.From;
                 var connection = new PeerConnection(
@@ -132,7 +133,8 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
                             observer.Received(peer, envelope, hasMore);
                         }
                     });
-                await ReadAsync(new NumberedLink(newcomer.Number, connection, hello.Data), hello, newcomer.Remote);
+                await ReadAsync(
+                    new NumberedLink(newcomer.Number, connection, hello.Data), hello, admission, newcomer.Remote);
             }
         }
         catch (Exception exception)
@@ -145,7 +147,7 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         _serving.TryRemove(newcomer.Stream, out _);
     }
 
-    private async Task<(Stream Stream, Hello Hello)?> GreetAsync(Newcomer newcomer, CancellationToken stopping)
+    private async Task<(Stream, Hello, Admission)?> GreetAsync(Newcomer newcomer, CancellationToken stopping)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(stopping, newcomer.Eviction.Token);
         deadline.CancelAfter(context.Options.HandshakeTimeout);
@@ -190,12 +192,12 @@ internal sealed class IncomingLinks(PeerContext context, IPeerObserver observer,
         return null;
     }
 
-    private async Task ReadAsync(NumberedLink link, Hello hello, EndPoint? remote)
+    private async Task ReadAsync(NumberedLink link, Hello hello, Admission admission, EndPoint? remote)
     {
         ReplicaId peer = hello.From;
         PeerLog.Accepted(context.Logger, peer, remote);
         Register(link, peer);
-        heardOf(hello, remote);
+        heardOf(hello, admission, remote);
         try
         {
             PeerLog.Ended(context.Logger, peer, await link.Connection.RunAsync());

@@ -100,14 +100,16 @@ internal sealed class Handshake(
     /// <summary>Reads and answers the greeting of a member that dialled this one.</summary>
     /// <param name="stream">What <see cref="SecureAcceptedAsync"/> has returned.</param>
     /// <param name="cancellationToken">Ends the waiting.</param>
-    /// <returns>The stream for the rest of the link, and what the other member said about itself.</returns>
-    public async Task<(Stream Stream, Hello Hello)> AcceptAsync(Stream stream, CancellationToken cancellationToken)
+    /// <returns>The stream for the rest of the link, what the other member said, and as what it was judged.</returns>
+    public async Task<(Stream Stream, Hello Hello, Admission Admission)> AcceptAsync(
+        Stream stream, CancellationToken cancellationToken)
     {
         Hello hello = await Hello.ReadAsync(stream, cancellationToken);
-        Verdict verdict = await AsideAsync(() => JudgeGreeting(hello));
+        Admission admission = admissionOf(hello.From);
+        Verdict verdict = await AsideAsync(() => JudgeGreeting(hello, admission));
         await stream.WriteAsync(Greeting(verdict, hello.From).Encode(), cancellationToken);
         return verdict == Verdict.Welcome
-            ? (stream, hello)
+            ? (stream, hello, admission)
             : throw new PeerRefusedException(Describe(verdict, hello));
     }
 
@@ -193,7 +195,7 @@ internal sealed class Handshake(
         _ => false,
     };
 
-    private Verdict JudgeGreeting(Hello hello)
+    private Verdict JudgeGreeting(Hello hello, Admission admission)
     {
         Verdict verdict = JudgeEnsemble(hello);
         if (verdict == Verdict.Welcome)
@@ -203,7 +205,7 @@ internal sealed class Handshake(
 
         return verdict != Verdict.Welcome ? verdict
             : hello.To != options.Self ? Verdict.OtherMember
-            : admissionOf(hello.From) switch
+            : admission switch
             {
                 Admission.Peer => JudgeData(hello, isAnswer: false),
                 Admission.Guest when hello.Port != 0 => JudgeGuest(hello, isAnswer: false),

@@ -16,7 +16,8 @@ from lab import suite
 from lab.scenarios import chaos
 
 SUITES = [
-    suite.Suite("promises", part="promises", minutes=90, short=True, alone="long", long_options=["--long"]),
+    # Beside other suites, its many holders may not get enough of a processor even to start.
+    suite.Suite("promises", part="promises", minutes=90, short=True, alone="always", long_options=["--long"]),
     suite.Suite("promises-closed", part="closed-ports", minutes=40, alone="long",
                 options=["--shape", "call", "--long", "--closed", "--newest"]),
     suite.Suite("promises-closed-pgbouncer", part="closed-ports", minutes=40, alone="long",

@@ -14,6 +14,7 @@ public sealed class SocketPollerTests : IRoundObserver, IDisposable
     private readonly ConcurrentBag<IDisposable> _clients = [];
     private readonly ConcurrentDictionary<Thread, bool> _threads = [];
     private readonly SocketPoller _poller;
+    private volatile int _endedRounds;
 
     public SocketPollerTests()
     {
@@ -30,9 +31,7 @@ public sealed class SocketPollerTests : IRoundObserver, IDisposable
 
     void IRoundObserver.BeginRound() => _threads[Thread.CurrentThread] = true;
 
-    void IRoundObserver.EndRound(bool isFull)
-    {
-    }
+    void IRoundObserver.EndRound(bool isFull) => Interlocked.Increment(ref _endedRounds);
 
     [Fact]
     public async Task No_byte_and_no_end_is_missed_however_reads_and_writes_interleave()
@@ -61,6 +60,28 @@ public sealed class SocketPollerTests : IRoundObserver, IDisposable
 
             await echo;
         }
+    }
+
+    [Fact]
+    public async Task A_read_stays_out_of_the_thread_pool_if_its_bytes_come_while_it_is_being_awaited()
+    {
+        (NetworkStream polled, NetworkStream client) = Connect();
+        byte[] room = new byte[2];
+        var continued = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Await(polled.ReadAsync(room), meanwhile: null, then: () => Await(
+            polled.ReadAsync(room),
+            meanwhile: () =>
+            {
+                // The poller's other thread learns of this byte.
+                int rounds = _endedRounds;
+                client.WriteByte(2);
+                SpinWait.SpinUntil(() => _endedRounds > rounds, Eventually.Patience);
+            },
+            then: () => continued.SetResult(Thread.CurrentThread)));
+        client.WriteByte(1);
+
+        Assert.False((await continued.Task.Soon()).IsThreadPoolThread);
+        Assert.Equal(2, room[0]);
     }
 
     [Fact]
@@ -141,6 +162,13 @@ public sealed class SocketPollerTests : IRoundObserver, IDisposable
         Task<int> read = ReadAsync(late, 8);
         await client.WriteAsync(new byte[3]);
         Assert.Equal(3, await read);
+    }
+
+    // What `await` does with a read that has not ended.
+    private static void Await(ValueTask<int> read, Action? meanwhile, Action then)
+    {
+        meanwhile?.Invoke();
+        read.ConfigureAwait(false).GetAwaiter().UnsafeOnCompleted(then);
     }
 
     private static Task<int> ReadAsync(Stream stream, int bytes) => stream.ReadAsync(new byte[bytes]).AsTask().Soon();

@@ -14,6 +14,10 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
     private const int Empty = 1;
     private const int Awaited = 2;
 
+    // The stream whose reader this thread is continuing, and whether that reader has begun a read that must wait.
+    [ThreadStatic]
+    private static (PolledStream? Stream, bool Waits) _continuing;
+
     private readonly SocketPoller _poller;
     private readonly int _key;
     private ManualResetValueTaskSourceCore<int> _read;
@@ -41,7 +45,7 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
         _read.Reset();
         (_room, _cancelled) = (buffer, cancellationToken);
         var read = new ValueTask<int>(this, _read.Version);
-        ContinueRead();
+        ContinueRead(mayWait: _continuing.Stream != this);
         return cancellationToken.CanBeCanceled ? UnlessCancelledAsync(read, cancellationToken) : read;
     }
 
@@ -80,7 +84,7 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
 
         if (events != SocketEvents.Writable && Interlocked.Exchange(ref _input, MayHaveBytes) == Awaited)
         {
-            ContinueRead();
+            ContinueReader();
         }
     }
 
@@ -124,13 +128,38 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
         }
     }
 
-    private void ContinueRead()
+    // If a read ends while its caller is just beginning to await it, .NET continues that caller in the thread pool,
+    // which the application may have blocked. So the reader's next read waits for events only once it has returned.
+    private void ContinueReader()
+    {
+        try
+        {
+            do
+            {
+                _continuing = (this, Waits: false);
+                ContinueRead(mayWait: true);
+            }
+            while (_continuing.Waits);
+        }
+        finally
+        {
+            _continuing = default;
+        }
+    }
+
+    private void ContinueRead(bool mayWait)
     {
         int count;
         try
         {
             do
             {
+                if (!mayWait && Volatile.Read(ref _input) == Empty)
+                {
+                    _continuing.Waits = true;
+                    return;
+                }
+
                 if (Interlocked.CompareExchange(ref _input, Awaited, Empty) == Empty)
                 {
                     return;

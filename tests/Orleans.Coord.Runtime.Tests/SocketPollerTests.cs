@@ -62,26 +62,45 @@ public sealed class SocketPollerTests : IRoundObserver, IDisposable
         }
     }
 
-    [Fact]
-    public async Task A_read_stays_out_of_the_thread_pool_if_its_bytes_come_while_it_is_being_awaited()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_read_stays_out_of_the_thread_pool_if_its_bytes_come_while_it_is_being_awaited(bool moves)
     {
         (NetworkStream polled, NetworkStream client) = Connect();
         byte[] room = new byte[2];
-        var continued = new TaskCompletionSource<Thread>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Await(polled.ReadAsync(room), meanwhile: null, then: () => Await(
+        var isInPool = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Await(polled.ReadAsync(room), meanwhile: null, then: moves ? Move : ReadAgain);
+        client.WriteByte(1);
+
+        Assert.False(await isInPool.Task.Soon());
+        Assert.Equal(2, room[0]);
+
+        void Move() => Resumption.Move(new Work(ReadAgain), new StandbyThread("test", parks: true).Post);
+
+        void ReadAgain() => Await(
             polled.ReadAsync(room),
             meanwhile: () =>
             {
-                // The poller's other thread learns of this byte.
+                // Another thread learns of this byte.
                 int rounds = _endedRounds;
                 client.WriteByte(2);
                 SpinWait.SpinUntil(() => _endedRounds > rounds, Eventually.Patience);
             },
-            then: () => continued.SetResult(Thread.CurrentThread)));
-        client.WriteByte(1);
+            then: () => isInPool.SetResult(Thread.CurrentThread.IsThreadPoolThread));
+    }
 
-        Assert.False((await continued.Task.Soon()).IsThreadPoolThread);
-        Assert.Equal(2, room[0]);
+    [Fact]
+    public void A_reader_moves_to_another_thread_only_after_it_has_returned()
+    {
+        List<string> steps = [];
+        Resumption.Run(new Work(() =>
+        {
+            Resumption.Move(new Work(() => { }), _ => steps.Add("posted"));
+            steps.Add("returned");
+        }));
+
+        Assert.Equal(["returned", "posted"], steps);
     }
 
     [Fact]
@@ -181,5 +200,10 @@ public sealed class SocketPollerTests : IRoundObserver, IDisposable
         Socket accepted = _listener.AcceptSocket();
         accepted.NoDelay = true;
         return (_poller.Open(accepted), client.GetStream());
+    }
+
+    private sealed class Work(Action action) : IThreadPoolWorkItem
+    {
+        public void Execute() => action();
     }
 }

@@ -7,16 +7,12 @@ namespace Orleans.Coord.Runtime.Sockets;
 /// A connection that a <see cref="SocketPoller"/> watches. A read or a write that had to wait continues on the
 /// poller's thread. It supports one reader and one writer at a time, and only asynchronous calls.
 /// </summary>
-internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
+internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>, IThreadPoolWorkItem
 {
     // The states of the input. The thread that ends the state Awaited must continue the read.
     private const int MayHaveBytes = 0;
     private const int Empty = 1;
     private const int Awaited = 2;
-
-    // The stream whose reader this thread is continuing, and whether that reader has begun a read that must wait.
-    [ThreadStatic]
-    private static (PolledStream? Stream, bool Waits) _continuing;
 
     private readonly SocketPoller _poller;
     private readonly int _key;
@@ -45,7 +41,7 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
         _read.Reset();
         (_room, _cancelled) = (buffer, cancellationToken);
         var read = new ValueTask<int>(this, _read.Version);
-        ContinueRead(mayWait: _continuing.Stream != this);
+        ContinueRead(isNew: true);
         return cancellationToken.CanBeCanceled ? UnlessCancelledAsync(read, cancellationToken) : read;
     }
 
@@ -84,9 +80,11 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
 
         if (events != SocketEvents.Writable && Interlocked.Exchange(ref _input, MayHaveBytes) == Awaited)
         {
-            ContinueReader();
+            Resumption.Run(this);
         }
     }
+
+    void IThreadPoolWorkItem.Execute() => ContinueRead(isNew: false);
 
     int IValueTaskSource<int>.GetResult(short token) => _read.GetResult(token);
 
@@ -128,35 +126,15 @@ internal sealed class PolledStream : NetworkStream, IValueTaskSource<int>
         }
     }
 
-    // If a read ends while its caller is just beginning to await it, .NET continues that caller in the thread pool,
-    // which the application may have blocked. So the reader's next read waits for events only once it has returned.
-    private void ContinueReader()
-    {
-        try
-        {
-            do
-            {
-                _continuing = (this, Waits: false);
-                ContinueRead(mayWait: true);
-            }
-            while (_continuing.Waits);
-        }
-        finally
-        {
-            _continuing = default;
-        }
-    }
-
-    private void ContinueRead(bool mayWait)
+    private void ContinueRead(bool isNew)
     {
         int count;
         try
         {
             do
             {
-                if (!mayWait && Volatile.Read(ref _input) == Empty)
+                if (isNew && Volatile.Read(ref _input) == Empty && Resumption.TryPutOff(this))
                 {
-                    _continuing.Waits = true;
                     return;
                 }
 

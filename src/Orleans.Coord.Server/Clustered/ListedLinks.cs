@@ -6,6 +6,7 @@ using Orleans.Coord.Gateway;
 using Orleans.Coord.Replication;
 using Orleans.Coord.Runtime.Figures;
 using Orleans.Coord.Runtime.Silo;
+using Orleans.Coord.Runtime.Sockets;
 using Orleans.Coord.Server.Composition;
 using Orleans.Coord.Tcp;
 using Orleans.Coord.Tree;
@@ -50,6 +51,7 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
             ? IPAddress.TryParse(own.Host, out IPAddress? given) ? given : IPAddress.Loopback
             : Socket.OSSupportsIPv6 ? IPAddress.IPv6Any : IPAddress.Any;
         var keyHolders = new KeyHolders(_settings, description.Name, replica, memory) { Hears = Hears };
+        var busyLinks = new StandbyThread("coord links", parks: true);
         replica.Pump.StartsWithVote = _settings.ReplaceLostMember;
         return _links = new TcpPeerTransport(
             new PeerTransportOptions
@@ -65,7 +67,7 @@ internal sealed class ListedLinks(SiloDescription description, Members members, 
                 IsFirstRun = beginning.IsFirstRun,
                 Listen = new IPEndPoint(address, own.Port),
                 OpenStream = replica.Sockets.Open,
-                Defer = new StandbyThread("coord links", parks: true).Post,
+                Defer = resume => Resumption.Move(resume, busyLinks.Post),
                 Peers = members.Others(_settings.Replica),
                 IsUnused = () => IsUnused(replica),
                 HasOnlyEmptyTree = () => Founding.HasOnlyEmptyTree(replica.Directory),

@@ -252,7 +252,7 @@ def test_addresses():
 
 
 def test_empty_members():
-    """two empty members stay out beside one that has data"""
+    """two empty members are refused beside one that has data"""
     with Site() as site:
         a, b, c, _, _, _ = site.machines
         a.up("--address", "*", "--host", "standalone").await_ready()
@@ -261,9 +261,8 @@ def test_empty_members():
         a.stop()
         Standalone(site).found(a).await_ready()
         for machine in (Standalone(site).found(b), Standalone(site).found(c)):
-            machine.await_line("takes no part in the group")
+            machine.await_refusal("began with the members 1, .*Coord:Join=true")
         assert a.read("/kept") == "x" and b.read("/") is None and c.read("/") is None
-        b.wipe()
         Program(site).found(b).await_refusal("began with the members 1, .*--join")
 
 

@@ -98,11 +98,13 @@ def test_partial_ensemble(source):
         first.launch()
         for member in others:
             member.launch()
-            suite.eventually(lambda: "takes no part in the group" in member.log_tail(200), "the member to stay out")
+            # A member that finds others running waits to join them, and makes no directory.
+            suite.eventually(lambda: any(words in member.log_tail(200) for words in (
+                "takes no part in the group", "has no data, and cannot join")), "the member to stay out")
         suite.eventually(lambda: "began with an empty directory" in first.log_tail(200), "the reason")
         for member in others:
             member.kill()
-            shutil.rmtree(member.data)
+            shutil.rmtree(member.data, ignore_errors=True)
             fill(member)
         for member in others:
             member.launch()

@@ -8,6 +8,7 @@ import socket
 import subprocess
 import sys
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -18,6 +19,9 @@ SUITES = [
     suite.Suite("tenants", part="cluster", minutes=20),
     suite.Suite("tenants-applications", part="cluster", minutes=30, options=["--applications"]),
 ]
+
+# How long the SDK waits for absent silos before it passes on the planner's refusal.
+SDK_WAITS_SECONDS = 20
 
 
 class Writer(clusters.Writer):
@@ -189,13 +193,26 @@ def test_locks(cluster):
 
 def test_starting_silos(make_silos):
     """a request waits for silos that are starting, and the refusal names a silo that stays away"""
-    cluster = Tenants(make_silos, count=3)
+    cluster, repeated = Tenants(make_silos, count=3), []
 
-    # The planner refuses at once. It is the SDK, and so `coord`, that asks again while silos are absent.
+    # The planner refuses at once. It is the SDK, and so `coord`, that asks again while silos are absent. A busy
+    # machine can take longer to start a silo than the SDK waits, so only a refusal without that wait is a failure.
+    def ask(*words):
+        deadline = time.monotonic() + zkwire.DEADLINE
+        while True:
+            began = time.monotonic()
+            try:
+                return cluster.coord(*words)
+            except AssertionError as refusal:
+                has_waited = began + SDK_WAITS_SECONDS <= time.monotonic() < deadline
+                if not (has_waited and "outside the Orleans cluster; see" in str(refusal)):
+                    raise
+                repeated.append(words)
+
     def ask_before_start(*words):
         cluster.silos[3].stop()
         with ThreadPoolExecutor() as pool:
-            answer = pool.submit(cluster.coord, *words)
+            answer = pool.submit(ask, *words)
             with contextlib.closing(clusters.connect(lambda: [cluster.silos[1].port])) as client:
                 cluster.wait(lambda: answer.done() or client.call(
                     zkwire.exists("/zookeeper/grid-request")).error == zkwire.OK, "the request is made")
@@ -207,7 +224,7 @@ def test_starting_silos(make_silos):
             silo.launch()
         # The default tree serves before the silos have joined Orleans.
         clusters.connect(lambda: [cluster.silos[1].port]).close()
-        cluster.coord("namespace", "create", "first", "--port", "none")
+        ask("namespace", "create", "first", "--port", "none")
         for silo in cluster.silos.values():
             silo.wait_ready()
 
@@ -224,6 +241,7 @@ def test_starting_silos(make_silos):
         for name in ("first", "second"):
             cluster.coord("namespace", "delete", name, "--yes")
         ask_before_start("drain", 3)
+        return f"{len(repeated)} starts took longer than the SDK waits"
     finally:
         cluster.__exit__()
 

@@ -328,10 +328,12 @@ def test_probes(site):
     """a load balancer's probes of the ports for members and for Orleans leave no trace in the log"""
     site.start()
     a = site.hosts[0]
+    # On a busy machine, the members' own first greetings can time out, and that is logged.
+    before = len(a.said())
     site.desk.run(sys.executable, "-c", PROBES, 2181, 2888, 11111, 30000)
     # A stop writes all that waits for the log.
     a.down()
-    said = a.said().partition("[408]")[0]
+    said = a.said()[before:].partition("[408]")[0]
     assert not re.search(r"Exception|Orleans\.(Networking|Connections)|\[221\]", said), said
 
 

@@ -28,7 +28,8 @@ SHORTCUTS = {"DOTNET_TieredPGO", "DOTNET_EnableWriteXorExecute"}
 # The Debian packages that the lab itself uses. Without one, it skips the tests that need it.
 PACKAGES = ["zookeeper", "python3-kazoo", "openssl", "iproute2", "nftables", "strace", "e2fsprogs", "postgresql",
             "redis-server", "libfaketime", "gcc", "libc6-dev", "prometheus", "chromium", "wine64"]
-LONG_PACKAGES = ["curl", "npm"]
+# The core packages of MariaDB have its programs without its service.
+LONG_PACKAGES = ["curl", "npm", "pgbouncer", "mariadb-server-core", "mariadb-client-core"]
 LAST_LINE = re.compile(r"(\d+) passed, (\d+) failed, (\d+) skipped\n")
 
 

@@ -214,6 +214,31 @@ public sealed class KeyedSingletonTests : TwoSilos
     }
 
     [Fact]
+    public async Task Grains_start_elsewhere_although_a_silo_remembers_them_on_one_that_is_on_standby()
+    {
+        await AddAsync(32);
+        await _witness.SharesAsync(16, 16);
+        (IServiceProvider resting, IServiceProvider other) =
+            (Cluster.Silos[0].ServiceProvider, Cluster.Silos[1].ServiceProvider);
+        string[] keys = [.. Enumerable.Range(0, 32).Select(static key => $"tenant-{key}")];
+
+        // The calls fill the other silo's directory cache. The pause ends the activations without telling that cache.
+        IGrainFactory grains = other.GetRequiredService<IGrainFactory>();
+        await Task.WhenAll(keys.Select(key => grains.GetGrain<ISingletonGrain>(GrainId.Create(Name, key)).WakeAsync()));
+        CoordSingletons singletons = other.GetRequiredService<CoordSingletons>();
+        await Task.WhenAll(keys.Select(key => singletons.PauseAsync(Name, key)));
+        await _witness.SharesAsync();
+
+        var settings = (IConfigurationRoot)resting.GetRequiredService<IConfiguration>();
+        settings["Coord:Standby"] = "true";
+        settings.Reload();
+        await Task.WhenAll(keys.Select(key => singletons.ResumeAsync(Name, key)));
+        await _witness.SharesAsync(32);
+        Assert.DoesNotContain(Cluster.Silos[0].SiloAddress, _witness.Working.Values);
+        Assert.Empty(_witness.Faults);
+    }
+
+    [Fact]
     public async Task A_key_is_any_text()
     {
         string[] keys = ["", " ", "..", "a/b", "A/B", "a%2Fb", "line\nbreak\0", "Köln 😀", new string('ü', 500)];

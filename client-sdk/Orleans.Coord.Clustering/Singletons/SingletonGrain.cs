@@ -32,6 +32,7 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
     private TaskCompletionSource<CoordHandle> _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _run = Task.CompletedTask;
     private GrainKey? _key;
+    private string? _wantedOn;
     private int _waiters;
     private bool _isDeactivating;
 
@@ -54,6 +55,8 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
 
     Task ISingletonGrain.WakeAsync()
     {
+        _wantedOn = RequestContext.Get(IPlacementDirector.PlacementHintKey) is SiloAddress silo
+            && !silo.Equals(GrainContext.Address.SiloAddress) ? silo.ToParsableString() : null;
         Wake();
         return Term?.Asked ?? Task.CompletedTask;
     }
@@ -162,7 +165,14 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
             {
                 await term.RunAsync((hold, state, lost) => WorkAsync(kind, hold, state, lost)).ConfigureAwait(true);
                 isLeaving = _isDeactivating || kind.Host.IsLeaving;
-                if (isLeaving || term.WasRemoved || term.IsPaused || !term.WasGranted)
+                if (term is { WasGranted: false, WasRemoved: false, IsPaused: false } && _wantedOn is { } silo
+                    && !_isDeactivating && !kind.Host.Stopping.IsCancellationRequested)
+                {
+                    // The other silo's directory cache may name this one. If the activation only ended, each further
+                    // call from there would make a new one here, where the work cannot run.
+                    Migrate(silo);
+                }
+                else if (isLeaving || term.WasRemoved || term.IsPaused || !term.WasGranted)
                 {
                     // Until this activation is gone, other silos' calls would come here, where the work cannot run.
                     DeactivateOnIdle();

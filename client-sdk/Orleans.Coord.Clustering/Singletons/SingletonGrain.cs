@@ -165,12 +165,15 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
             {
                 await term.RunAsync((hold, state, lost) => WorkAsync(kind, hold, state, lost)).ConfigureAwait(true);
                 isLeaving = _isDeactivating || kind.Host.IsLeaving;
-                if (term is { WasGranted: false, WasRemoved: false, IsPaused: false } && _wantedOn is { } silo
-                    && !_isDeactivating && !kind.Host.Stopping.IsCancellationRequested)
+                if (Interlocked.Exchange(ref _wantedOn, null) is { } silo && !_isDeactivating
+                    && term is { WasGranted: false, WasRemoved: false, IsPaused: false })
                 {
-                    // The other silo's directory cache may name this one. If the activation only ended, each further
-                    // call from there would make a new one here, where the work cannot run.
+                    // The silo that woke the grain may have this one in its directory cache. If the activation only
+                    // ended, each further call from there would make a new one here, where the work cannot run.
                     Migrate(silo);
+
+                    // Callers that waited for another term would hold up the move.
+                    isLeaving = true;
                 }
                 else if (isLeaving || term.WasRemoved || term.IsPaused || !term.WasGranted)
                 {

@@ -32,6 +32,8 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
     private TaskCompletionSource<CoordHandle> _held = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Task _run = Task.CompletedTask;
     private GrainKey? _key;
+
+    // The other silo that the last wake-up call asked for. It counts for one term.
     private string? _wantedOn;
     private int _waiters;
     private bool _isDeactivating;
@@ -165,12 +167,14 @@ public abstract class SingletonGrain : Grain, ISingletonGrain, ILifecyclePartici
             {
                 await term.RunAsync((hold, state, lost) => WorkAsync(kind, hold, state, lost)).ConfigureAwait(true);
                 isLeaving = _isDeactivating || kind.Host.IsLeaving;
-                if (Interlocked.Exchange(ref _wantedOn, null) is { } silo && !_isDeactivating
+                string? wantedOn = _wantedOn;
+                _wantedOn = null;
+                if (wantedOn is not null && !_isDeactivating
                     && term is { WasGranted: false, WasRemoved: false, IsPaused: false })
                 {
                     // The silo that woke the grain may have this one in its directory cache. If the activation only
                     // ended, each further call from there would make a new one here, where the work cannot run.
-                    Migrate(silo);
+                    Migrate(wantedOn);
 
                     // Callers that waited for another term would hold up the move.
                     isLeaving = true;

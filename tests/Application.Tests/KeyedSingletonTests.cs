@@ -27,7 +27,10 @@ public sealed class Cursor
 /// <summary>Where each key works. It notices two runs of a key at once, and a token that does not rise.</summary>
 public sealed class Witness
 {
-    private readonly ConcurrentDictionary<string, long> _tokens = new();
+    private readonly Dictionary<string, long> _tokens = [];
+
+    // A test that has seen a run in the shares goes on to count it in Runs, so both learn of it in one step.
+    private readonly Lock _gate = new();
     private int _runs;
 
     public ConcurrentDictionary<string, SiloAddress> Working { get; } = new();
@@ -37,20 +40,34 @@ public sealed class Witness
     public Func<string, SiloAddress, CancellationToken, Task> Work { get; set; } =
         static (_, _, lost) => Task.Delay(Timeout.Infinite, lost);
 
-    public int Runs => Volatile.Read(ref _runs);
+    public int Runs
+    {
+        get
+        {
+            lock (_gate)
+            {
+                return _runs;
+            }
+        }
+    }
 
     public async Task RunAsync(string key, SiloAddress silo, long token, CancellationToken lost)
     {
-        if (!Working.TryAdd(key, silo) || token <= _tokens.GetValueOrDefault(key))
+        Func<string, SiloAddress, CancellationToken, Task> work = Work;
+        lock (_gate)
         {
-            Faults.Enqueue(key);
+            if (!Working.TryAdd(key, silo) || token <= _tokens.GetValueOrDefault(key))
+            {
+                Faults.Enqueue(key);
+            }
+
+            _tokens[key] = token;
+            _runs++;
         }
 
-        _tokens[key] = token;
-        Interlocked.Increment(ref _runs);
         try
         {
-            await Work(key, silo, lost);
+            await work(key, silo, lost);
         }
         finally
         {

@@ -50,7 +50,10 @@ public abstract class WithHosts : WithOneServer
     /// </summary>
     internal sealed class Witness
     {
-        private readonly ConcurrentDictionary<string, long> _tokens = new();
+        private readonly Dictionary<string, long> _tokens = [];
+
+        // A test that has seen a run in the shares goes on to count it in Begun, so both learn of it in one step.
+        private readonly Lock _gate = new();
 
         public ConcurrentDictionary<string, string> Working { get; } = new();
 
@@ -69,13 +72,17 @@ public abstract class WithHosts : WithOneServer
         public async Task RunAsync(string what, string host, long token, CancellationToken lost)
         {
             Func<string, string, CancellationToken, Task> work = Work;
-            if (!Working.TryAdd(what, host) || token <= _tokens.GetValueOrDefault(what))
+            lock (_gate)
             {
-                Faults.Enqueue(what);
+                if (!Working.TryAdd(what, host) || token <= _tokens.GetValueOrDefault(what))
+                {
+                    Faults.Enqueue(what);
+                }
+
+                _tokens[what] = token;
+                Begun.Enqueue((what, host));
             }
 
-            _tokens[what] = token;
-            Begun.Enqueue((what, host));
             try
             {
                 await work(what, host, lost);
@@ -87,11 +94,18 @@ public abstract class WithHosts : WithOneServer
         }
 
         /// <summary>Waits for shares such as <c>ann 2, bob 3</c>.</summary>
-        public Task SharesAsync(string shares) => Eventually.TrueAsync(
-            () => shares == string.Join(
-                ", ",
-                Working.Values.CountBy(static host => host).Select(static one => $"{one.Key} {one.Value}").Order()),
-            $"the shares are '{shares}'");
+        public Task SharesAsync(string shares) =>
+            Eventually.TrueAsync(() => shares == Shares(), $"the shares are '{shares}'");
+
+        private string Shares()
+        {
+            lock (_gate)
+            {
+                return string.Join(
+                    ", ",
+                    Working.Values.CountBy(static host => host).Select(static one => $"{one.Key} {one.Value}").Order());
+            }
+        }
     }
 
     internal sealed class Poller(Place place) : ICoordSingleton

@@ -167,6 +167,10 @@ def main():
     except ValueError as broken:
         sys.exit(f"run: {broken}")
     os.environ["PYTHONPATH"] = str(TESTS)
+    # An interrupted run still stops its processes. This comes before any suite starts: a script's background job
+    # ignores SIGINT, and without a handler here, so would the samples that the tests stop with it.
+    for interruption in (signal.SIGINT, signal.SIGTERM):
+        signal.signal(interruption, lambda *_: sys.exit("interrupted"))
     if len(sys.argv) > 1 and not sys.argv[1].startswith("-"):
         if not (one := suites.get(sys.argv[1])):
             sys.exit(f"run: no suite {sys.argv[1]}; there are {', '.join(sorted(suites))}")
@@ -193,9 +197,6 @@ def main():
     if unknown := set(only) - set(suites):
         parser.error(f"no suite {', '.join(sorted(unknown))}; there are {', '.join(sorted(suites))}")
 
-    # An interrupted run still stops its processes.
-    for interruption in (signal.SIGINT, signal.SIGTERM):
-        signal.signal(interruption, lambda *_: sys.exit("interrupted"))
     common = ["--server", options.server]
     for setting in options.set:
         common += ["--set", setting]

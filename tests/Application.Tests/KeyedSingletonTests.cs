@@ -29,7 +29,7 @@ public sealed class Witness
 {
     private readonly Dictionary<string, long> _tokens = [];
 
-    // A test that has seen a run in the shares goes on to count it in Runs, so both learn of it in one step.
+    // With this lock, each run that SharesAsync has seen is counted in Runs too.
     private readonly Lock _gate = new();
     private int _runs;
 

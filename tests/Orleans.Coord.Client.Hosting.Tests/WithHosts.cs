@@ -52,7 +52,7 @@ public abstract class WithHosts : WithOneServer
     {
         private readonly Dictionary<string, long> _tokens = [];
 
-        // A test that has seen a run in the shares goes on to count it in Begun, so both learn of it in one step.
+        // With this lock, each run that SharesAsync has seen is in Begun too.
         private readonly Lock _gate = new();
 
         public ConcurrentDictionary<string, string> Working { get; } = new();
